@@ -15,6 +15,8 @@ from hashell.status.dashboard.problem import abbreviate_names
 
 #: Failed validations that no other resource can cure by starting first.
 _NOT_INSTALLED = re.compile(r"find command: ((/usr)?/s?bin/)?[^/]+$|^(User|Group) \S+ doesn't exis?t")
+#: OCF_ERR_ARGS and OCF_ERR_INSTALLED. The scheduler takes a probe with either result for a stopped resource.
+_NOT_SET_UP = (2, 5)
 #: MySQL blocks a client after 100 unfinished logins, and Galera's state transfer takes any connection for its donor.
 _FRAGILE_PORTS = (3306, 4444, 4567, 4568)
 #: Ports of the host's own services, such as SSH and exporters, which forward nothing to a managed service.
@@ -50,7 +52,8 @@ def check_activity(context: Context) -> list[Check]:
 
 
 def _inspect(survey: Survey) -> Iterator[Check]:
-    yield from (check for subject in survey.subjects for check in _compare(survey, subject))
+    for subject in survey.subjects:
+        yield from (*_compare(survey, subject), *_report_monitor_errors(survey, subject))
     instances = [_Instance(survey, subject, node) for subject in survey.subjects for node in subject.active]
     tasks = [task for each in instances for task in each.list_tasks()]
     answers = survey.ask({node: {task[1:]: task[1:] for task in tasks if task[0] == node} for node in survey.hosts})
@@ -70,6 +73,21 @@ def _compare(survey: Survey, subject: Subject) -> Iterator[Check]:
         message = f"{subject.id} is down on {node}, but the cluster believes it is running ({seen[node][1]})"
         advice = f"run `resource refresh {subject.id} {node}`"
         yield Check("activity", State.PROBLEM, message, advice, node, subject.id)
+
+
+def _report_monitor_errors(survey: Survey, subject: Subject) -> Iterator[Check]:
+    """Report the nodes that may run a resource, but on which its agent cannot tell whether it runs."""
+    eligible = survey.context.eligible.get(subject.top, ())
+    for node in (*subject.active, *(each for each in subject.idle if each in eligible)):
+        if not (error := survey.find_monitor_error(subject, node)):
+            continue
+        # An agent may miss its files merely because the storage is on another node.
+        is_missing_files = node in subject.idle and survey.facts[node][subject.id, "monitor"].code in _NOT_SET_UP
+        if not is_missing_files or is_self_contained(survey.context.query, subject.element):
+            message = f"cannot tell whether {subject.id} is active on {node}: {error}"
+            yield Check(
+                "activity", State.UNKNOWN, message, "the cluster's own probe may fail there too", node, subject.id
+            )
 
 
 def _find_unserved_addresses(survey: Survey, instances: Sequence[_Instance]) -> Iterator[Check]:

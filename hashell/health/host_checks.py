@@ -30,6 +30,7 @@ _PASSED = {
     "agents": "the agents and units are installed",
     "tools": "the tools for handlers and containers are installed",
     "files": "the configured programs, files and devices exist",
+    "libvirt": "libvirt answers, and the guests' disks and networks exist",
     "boot": "only the cluster starts the resources",
     "mounts": "the managed file systems are usable",
     "storage": "the CIB can be stored",
@@ -126,11 +127,15 @@ def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]
     Raises HashellError.
     """
     tests = {test: str(number) for number, test in enumerate(dict.fromkeys(each.test for each in requirements))}
-    lines = [f"o=$( ({test}) </dev/null); printf '%s ' {_MARK} {n} $? $o; echo" for test, n in tests.items()]
+    guards = {each.test: f"test $s{tests[each.after]} = 0 || exit {SKIPPED}; " for each in requirements if each.after}
+    lines = [
+        f"o=$( ({guards.get(test, '')}{test}) </dev/null); s{n}=$?; printf '%s ' {_MARK} {n} $s{n} $o; echo"
+        for test, n in tests.items()
+    ]
     result = host.run("sh -s", "\n".join(["set -f; PATH=$PATH:/usr/sbin:/sbin", *lines, ""]).encode())
     rows = (line.split() for line in result.stdout.decode(errors="replace").splitlines())
     answers = {row[1]: row[2:] for row in rows if len(row) > 2 and row[0] == _MARK}
-    for test, failure in requirements:
+    for test, failure, _ in requirements:
         code, *detail = answers.get(tests[test], [_COMMAND_NOT_FOUND])
         if code == _COMMAND_NOT_FOUND:
             message = f"the {failure.id} check did not run on {failure.node}: {printable(last_line(result.stderr))}"

@@ -6,6 +6,7 @@ import json
 import os
 import pwd
 import re
+import signal
 import socket
 import stat
 import subprocess
@@ -21,7 +22,7 @@ from typing import Any
 TOOLS = ("attrd_updater", "cibadmin", "crm_attribute", "crm_master", "crm_resource", "crm_ticket", "stonith_admin")
 VARIABLES = "(?:OCF_RESOURCE_INSTANCE|HA_RSCTMP)=[^\0]*"
 #: In seconds. No further task starts after the budget.
-COMMAND_TIMEOUT, ANSWER_TIMEOUT, ARP_TIMEOUT, BUDGET = 10, 4, 0.5, 25
+COMMAND_TIMEOUT, KILL_DELAY, ANSWER_TIMEOUT, ARP_TIMEOUT, BUDGET = 10, 2, 4, 0.5, 25
 BLOCKED_SECONDS, MAX_FILES, MAX_TEXT, MAX_BYTES, ECHOES = 8, 200, 1 << 16, 1 << 25, 100
 PATH = r"(?<![^\s=\"'])/[\w@+.-][\w@+./-]*"
 OWN_DROP_IN = "/50-pacemaker.conf"  # the executor writes it where the unit runs
@@ -33,15 +34,28 @@ CGROUP_EVENTS = {"oom_kill": "run out of memory", "high": "exceeded MemoryHigh",
 def run(argv: "list[str]", env: Any = None) -> Any:
     """Return a command's exit status, output and OCF exit reason. Raises OSError, also after a timeout."""
     with tempfile.TemporaryFile() as file:
-        words = ["timeout", "-s", "KILL", str(COMMAND_TIMEOUT), *argv]
-        code = subprocess.call(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file, env=env, cwd="/")
+        words = ["timeout", "-k", str(KILL_DELAY), str(COMMAND_TIMEOUT), *argv]
+        process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file, env=env, cwd="/")
+        code = process.wait()
         file.seek(0)
         output = file.read().decode(errors="replace")
-    if code < 0 or code == 137:
+    if code == 124:  # SIGTERM has ended the command, but `timeout` does not wait for the command's children
+        end_group(process.pid)
+    if code < 0 or code in (124, 137):
         raise TimeoutError(f"no result within {COMMAND_TIMEOUT} s")
     if code == 127:
         raise OSError(output.strip().rpartition("\n")[2] or f"{argv[0]} is missing")
     return {"code": code, "output": output, "reason": ["", *re.findall("ocf-exit-reason:([ -~]+)", output)][-1]}
+
+
+def end_group(group: int) -> None:
+    """Give the processes of a group time to act on SIGTERM, and kill those that remain."""
+    deadline = time.monotonic() + KILL_DELAY
+    with suppress(ProcessLookupError):
+        while time.monotonic() < deadline:
+            os.killpg(group, 0)
+            time.sleep(0.05)
+        os.killpg(group, signal.SIGKILL)
 
 
 def read(path: str) -> str:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from hashell.deploy.host_setup.system import format_label_command
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.editable_cib import Cib
+from hashell.health import libvirt
 from hashell.health.drbd import build_handler_test, build_installation_test
 from hashell.health.results import Check, State
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
@@ -64,6 +65,7 @@ class Requirement(NamedTuple):
 
     test: str
     failure: Check
+    after: str = ""  #: an earlier test; this one is skipped unless that has passed
 
 
 class Requirements:
@@ -87,6 +89,7 @@ class Requirements:
         self._has_managed_disks = any(
             agent.startswith(("iscsi", "open-iscsi", "multipath")) for agent in agents.values()
         )
+        self._libvirt_units = [unit for unit in map(unit_name, agents.values()) if unit in libvirt.UNITS]
         self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
@@ -106,6 +109,8 @@ class Requirements:
                 yield self._require("tools", primitive, _test_any([path]), str(path), _TOOLS_ADVICE)
             if agent.klass == "ocf":
                 yield from self._list_for_parameters(primitive, agent)
+                if agent.type == libvirt.AGENT:
+                    yield from self._list_for_domain(primitive)
 
     def list_for_boot(self, resource: _Element, *, is_movable: bool) -> Iterator[Requirement]:
         """Yield tests that the host does not start a top-level resource at boot, which could then run twice."""
@@ -176,6 +181,33 @@ class Requirements:
         if nic and not self._has_managed_interfaces and not self._settings.embedded:
             test = f"ip link show dev {quote(nic)}"
             yield self._require("files", primitive, test, f"the network interface {nic}", "configure it there")
+
+    def _list_for_domain(self, primitive: _Element) -> Iterator[Requirement]:
+        domain = libvirt.Domain(self._query.parameters(primitive, self._attributes), f"exit {SKIPPED}")
+        if not domain.is_local:
+            return
+        require = partial(self._require, "libvirt", primitive)
+        # A connection must not start a daemon that the cluster has stopped.
+        guards = "".join(f"systemctl -q is-active {unit} || exit {SKIPPED}; " for unit in self._libvirt_units)
+        answers, to_start = guards + domain.build_daemon_test(), "define and start it there with virsh"
+        yield require(answers, "a running libvirt", "install, unmask and start libvirtd there")
+        # The cluster may yet provide a disk: on a file system that is not mounted now, or as a device.
+        excuses = [
+            f'"$(realpath -m {quote(path)})"/*) ! mountpoint -q {quote(path)};; ' for path in self._mounts if path
+        ]
+        is_independent = is_self_contained(self._query, primitive)
+        if not is_independent:
+            excuses.append("/dev/*) true;; ")
+        test = domain.build_disk_test(f'case "$(realpath -m "$p")" in {"".join(excuses)}*) false;; esac')
+        if self._has_hidden_mounts and not is_independent:
+            yield require(test, "a disk", "ignore this if the cluster mounts it", State.NOTE)
+        else:
+            yield require(test, "a disk", "mount or attach the shared storage there")
+        if is_independent:
+            yield require(domain.build_pool_test(), "an active storage pool", to_start)._replace(after=answers)
+        if is_independent or not self._has_managed_interfaces:
+            yield require(domain.build_bridge_test(), "a bridge or network interface", "configure it there")
+        yield require(domain.build_network_test(), "an active virtual network", to_start)._replace(after=answers)
 
     def _require_path(self, primitive: _Element, word: str, flag: str, name: str, unless: str) -> Requirement:
         """Return a shell test that a path needed by a resource exists on the node.

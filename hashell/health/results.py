@@ -10,6 +10,8 @@ from hashell.model.hints import commands_in
 
 #: What a check has examined if it judges only the configuration or the recorded status.
 CIB = ("CIB",)
+#: The checks that a node must pass to run a resource.
+_PREREQUISITES = ("agents", "tools", "files", "libvirt", "target", "differences")
 
 
 class State(StrEnum):
@@ -49,7 +51,7 @@ class Check:
     @property
     def excludes_node(self) -> bool:
         """Return whether this result shows that `node` could not take `resource` over."""
-        return self.state is State.PROBLEM and self.id in ("agents", "tools", "files", "target", "differences")
+        return self.state is State.PROBLEM and self.id in _PREREQUISITES
 
     @property
     def command(self) -> str:

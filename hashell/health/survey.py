@@ -70,8 +70,19 @@ class Survey(Prober):
         result, control = facts.get((subject.id, "monitor")), facts.get((subject.id, "control"))
         if not result or (result.uses_tools if result.code else control and not control.code):
             return None, ""
-        evidence = result.reason or f"the agent's monitor returns {result.code}"
-        return not result.code if result.code in (0, 7) or result.reason else None, evidence
+        if self.find_monitor_error(subject, node):
+            return None, ""
+        return not result.code, result.reason or f"the agent's monitor returns {result.code}"
+
+    def find_monitor_error(self, subject: Subject, node: str) -> str:
+        """Describe a result of the agent's monitor that shows neither a running nor a stopped resource, or return "".
+
+        On the active node, an error with a reason shows that the resource is down, so it does not count.
+        """
+        result = self.facts[node].get((subject.id, "monitor"))
+        if not result or result.code in (0, 7) or (node in subject.active and result.reason):
+            return ""
+        return f"the agent's monitor returns {result.code}" + (f" ({result.reason})" if result.reason else "")
 
     def is_observed(self, subject: Subject) -> bool:
         """Return whether a resource's state is known on all its idle nodes or, without any, on all its active nodes."""

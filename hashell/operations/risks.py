@@ -31,6 +31,7 @@ from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, score
 from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
+from hashell.operations.guests import find_unfit_targets
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import request_shutdown
 from hashell.status.membership.absent_nodes import Membership
@@ -69,6 +70,7 @@ def find_risks(
             risks.append(Risk(Harm.OUTAGE, words, question=f"{words[:1].upper()}{words[1:]}"))
         if not is_acl_filtered(before) and not any(risk.harm is Harm.DEFERRED for risk in risks):
             risks += _find_stops(before, after, named)
+            risks += find_unfit_targets(before, after, source)
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return list(dict.fromkeys(risks))

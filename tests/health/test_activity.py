@@ -19,6 +19,7 @@ from hashell.health.results import Check, State
 from hashell.health.survey import Survey
 from hashell.settings import NodeSettings
 from tests.health.conftest import Settle
+from tests.support.patience import wait_until
 
 NODES = ("node1", "node2", "node3")
 ADDRESS = "192.0.2.100"
@@ -68,6 +69,23 @@ def test_agent_that_is_killed_makes_the_result_unknown(settle: Settle, tmp_path:
     assert (gap.state, gap.node) == (State.UNKNOWN, "node2") and "app monitor" in gap.message
 
 
+@pytest.mark.parametrize("failure", ["exit 1", "echo ocf-exit-reason:no daemon; exit 1", "crm_attribute; exit 5"])
+def test_probe_that_returns_an_error_does_not_pass(settle: Settle, tmp_path: Path, failure: str) -> None:
+    script = f"case $1/$HASHELL_NODE_NAME in monitor/node2) {failure};; monitor/node1|valid*) ;; *) exit 7;; esac"
+    found = activity.check_activity(embed(settle(APP), tmp_path, script))
+    assert [(check.state, check.node) for check in found if check.id == "activity"] == [(State.UNKNOWN, "node2")]
+
+
+@pytest.mark.parametrize(
+    "cause", ["location never app -inf: node2", "primitive disk Dummy\norder first Mandatory: disk app"]
+)
+def test_probe_that_is_expected_to_miss_files_neither_passes_nor_fails(settle: Settle, site: Site, cause: str) -> None:
+    for node, code in (("node2", 5), ("node3", 7)):
+        site.facts[node]["app", "monitor"] = SimpleNamespace(code=code, reason="no file", uses_tools=False)
+    found = activity.check_activity(make_live(settle(f"{APP}{cause}")))
+    assert {check.state for check in found} == {State.NOTE}
+
+
 def test_resource_that_cannot_be_observed_does_not_pass(settle: Settle, tmp_path: Path) -> None:
     context = embed(settle("primitive app ocf:test:app\nclone apps app"), tmp_path, "exit 0")
     assert [check.state for check in activity.check_activity(context)] == [State.NOTE]
@@ -86,6 +104,18 @@ def test_hung_agent_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(probe_script, "COMMAND_TIMEOUT", 0.05)
     with pytest.raises(OSError):
         probe_script.run(["sleep", "600"])
+
+
+@pytest.mark.parametrize("leader", ["wait", "trap '' TERM; wait"])
+def test_slow_agent_gets_sigterm_and_then_sigkill(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, leader: str) -> None:
+    monkeypatch.setattr(probe_script, "COMMAND_TIMEOUT", 0.5)
+    monkeypatch.setattr(probe_script, "KILL_DELAY", 0.5)
+    child = f'echo $$ >{tmp_path}/pid; trap "touch {tmp_path}/asked" TERM; while :; do sleep 600; done'
+    with pytest.raises(TimeoutError):
+        probe_script.run(["sh", "-c", f"sh -c '{child}' & {leader}"])
+    assert (tmp_path / "asked").exists()
+    program = Path("/proc", (tmp_path / "pid").read_text().strip(), "exe")
+    wait_until(lambda: not program.exists())
 
 
 def test_server_that_accepts_nothing_is_told_from_a_closed_port(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,111 @@
+"""Every front end checks the node to which a change would move a libvirt guest."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import io
+import os
+from collections.abc import Iterator
+
+import pytest
+
+from hashell import api
+from hashell.cli import main
+from hashell.client.connection import Connection
+from hashell.health.context import Context
+from hashell.operations.actions import Action
+from hashell.operations.harm import Risk
+from hashell.operations.runner import find_action_risks
+from hashell.shell.session import Session
+from hashell.tui.cluster_changes.preview import planned_action, preview_change
+from tests.operations.test_runner_live import source_of
+from tests.server.harness import Site, served_cluster
+
+AGENT = """#!/bin/sh
+case $1 in
+meta-data) echo '<resource-agent name="VirtualDomain"><parameters/><actions/></resource-agent>';;
+start|migrate_from) touch "$HA_RSCTMP/guest";;
+stop|migrate_to) rm -f "$HA_RSCTMP/guest";;
+monitor) test -e "$HA_RSCTMP/guest" || exit 7;;
+esac
+"""
+CAUSE = "libvirtd is masked"
+VIRSH = f'#!/bin/sh\ntest "$HASHELL_TALK_TO" != node2 || {{ echo {CAUSE}; exit 1; }}\n'
+CONFIGURATION = """
+primitive guest ocf:test:VirtualDomain meta allow-migrate=true resource-stickiness=100
+primitive web ocf:pacemaker:Dummy
+location home guest 10: node1
+location next guest 5: node2
+location web-home web 10: node1
+"""
+MOVE = Action("move", "guest", "node2")
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    """Three nodes, with the guest on node1. libvirt does not answer on node2."""
+    directory = tmp_path_factory.mktemp("site")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PATH", f"{directory}:{os.environ['PATH']}")
+        with served_cluster(directory, 3, "") as running:
+            agent = running.cluster.base / "resource.d/test/VirtualDomain"
+            agent.parent.mkdir()
+            for path, script in ((agent, AGENT), (directory / "virsh", VIRSH)):
+                path.write_text(script)
+                path.chmod(0o755)
+            running.load(CONFIGURATION)
+            yield running
+
+
+def find_risks(site: Site, action: Action) -> list[Risk]:
+    with contextlib.closing(Connection(place=lambda: source_of(site))) as connection:
+        cib = connection.cib().root
+    return find_action_risks([action], cib, action.predict(cib), source_of(site))
+
+
+@pytest.mark.parametrize(
+    "action", [MOVE, Action("move", "guest"), Action("ban", "guest", "node1"), Action("standby", "node1")], ids=str
+)
+def test_move_to_an_unfit_node_is_a_question_only_at_a_terminal(site: Site, action: Action) -> None:
+    (risk,) = (each for each in find_risks(site, action) if CAUSE in each.message)
+    assert risk.needs_confirmation(is_attended=True, in_scripts=True)
+    assert not risk.needs_confirmation(is_attended=False, in_scripts=True)
+
+
+@pytest.mark.parametrize("action", [Action("move", "guest", "node3"), Action("move", "web", "node2")], ids=str)
+def test_other_moves_have_no_risk(site: Site, action: Action) -> None:
+    assert not find_risks(site, action)
+
+
+def test_target_that_cannot_be_inspected_gives_a_note(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Context, "connect", lambda _, names, timeout: dict.fromkeys(names, "no login"))
+    (risk,) = find_risks(site, MOVE)
+    assert "no login" in risk.message and not risk.needs_confirmation(is_attended=True, in_scripts=True)
+
+
+def test_api_server_and_monitor_show_the_risk(site: Site) -> None:
+    source = source_of(site)
+    with api.connect(source=source) as cluster:
+        assert any(CAUSE in each.text for each in cluster.plan_action("move", "guest", "node2").diagnostics)
+    body = {"action": "move", "target": "guest", "node": "node2"}
+    assert CAUSE in site.serve().request("POST", "/v1/actions/plan", body, site.admin_token).text
+    with contextlib.closing(Connection(place=lambda: source)) as connection:
+        assert CAUSE in asyncio.run(preview_change(planned_action(MOVE), connection.cib().root, source))[0]
+
+
+def test_shell_leaves_the_guest_if_the_user_declines_and_moves_it_for_a_script(
+    site: Site, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    questions: list[str] = []
+    keyboard = io.StringIO()
+    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(site.cluster.base))
+    monkeypatch.setattr(Session, "ask", lambda _, question: questions.append(question))
+    monkeypatch.setattr("sys.stdin", keyboard)
+    for is_terminal, node in ((True, "node1"), (False, "node2")):
+        monkeypatch.setattr(keyboard, "isatty", lambda answer=is_terminal: answer)
+        assert bool(main(MOVE.command.split())) == is_terminal
+        assert node in site.shell("resource", "locate", "guest")
+    assert [CAUSE in question for question in questions] == [True]
+    assert CAUSE in capsys.readouterr().err
+    site.shell("resource", "move", "guest", "node1")

@@ -47,6 +47,7 @@ _PGSQL = "docs/recipes/postgresql-replicated.md"
 _PAF = "docs/recipes/postgresql-paf.md"
 _GALERA = "docs/recipes/galera.md"
 _HAPROXY = "docs/recipes/haproxy.md"
+_VIRTUAL_MACHINE = "docs/recipes/virtual-machine.md"
 
 
 class DatabaseSection(StrEnum):
@@ -99,6 +100,10 @@ class Walkthrough(Enum):
         Excerpt(_HAPROXY, "Setup", "console"),
         Excerpt(_HAPROXY, "Planned switchover", "console"),
         Excerpt(_HAPROXY, "Restarting in maintenance mode", "console"),
+    )
+    VIRTUAL_MACHINE = tuple(
+        Excerpt(_VIRTUAL_MACHINE, heading, "console")
+        for heading in ("Setup", "Checking the nodes", "Planned move", "Restarting the cluster")
     )
 
     def read_steps(self) -> Iterable[tuple[str, Step]]:

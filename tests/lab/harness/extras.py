@@ -23,6 +23,8 @@ _GUIDE_PACKAGES = ("python3-venv", "resource-agents", "fence-agents-redfish", "n
 _PACKAGES_BESIDE = ("openssh-server", "openssh-client", "logrotate", "libgnutls30t64", "resource-agents")
 #: What the recipes for a database, for nginx and for IPMI ask for.
 _RECIPE_PACKAGES = ("postgresql", "rsync", "kmod", "e2fsprogs", "nginx", "curl", "fence-agents-ipmilan")
+#: What a server's recipe installs with it. Otherwise libvirt would get the emulators of all architectures.
+_SERVER_COMPANIONS = {"libvirt-daemon-system": ("libvirt-clients", "qemu-system-x86")}
 _CLUSTER_PACKAGES = ("corosync", "crmsh", "pcs", "pacemaker*")
 _INSTALL = """
 set -e
@@ -156,7 +158,7 @@ def recipe_layer() -> Path:
 
 def server_image(server: str) -> str:
     """Return the lower directories of a host with the package `server`, hashell's dependencies and no Pacemaker."""
-    packages = (*_needed_by_packages(), "fence-agents-redfish", server)
+    packages = (*_needed_by_packages(), "fence-agents-redfish", server, *_SERVER_COMPANIONS.get(server, ()))
     return f"{_layer(f'bare-{server}', packages, _CLUSTER_PACKAGES)}:{peerlab._image()}"
 
 

@@ -1,0 +1,1 @@
+"""The virtual machine recipe on real libvirt."""

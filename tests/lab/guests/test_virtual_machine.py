@@ -16,7 +16,7 @@ from tests.lab.guests.guest import PID_FILE, PROGRAMS
 from tests.lab.guests.hypervisors import BRIDGE, DISK, MOUNT_POINT, add_bridge, mount_storage
 from tests.lab.guests.scenario import Scenario
 from tests.lab.harness.health import read_checks, read_states
-from tests.lab.harness.packaged import NEXT, offer
+from tests.lab.harness.packaged import NEXT, apt, offer
 from tests.lab.harness.peerlab import wait_for
 from tests.lab.harness.website import run
 
@@ -101,8 +101,11 @@ def test_rolling_upgrade_restarts_nothing(scenario: Scenario) -> None:
     move(scenario)
     for host in scenario.cluster.hosts:
         offer(host, NEXT)
-    with scenario.expect(None):
-        run(scenario.owner, "cluster", "upgrade", "-y", "--install", timeout=800)
+    with scenario.expect(scenario.owner):  # the package restarts the daemons under the guest
+        apt(scenario.owner, "install", "hashelld")
+    move(scenario)
+    with scenario.expect(None):  # this procedure evacuates each node
+        run(scenario.spare, "cluster", "upgrade", "-y", "--run", "apt-get install --yes hashelld", timeout=800)
     assert all(NEXT in run(host, "--version") for host in scenario.cluster.hosts)
     scenario.check_no_failure()
 

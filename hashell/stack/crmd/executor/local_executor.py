@@ -17,8 +17,7 @@ from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.result_codes import ExecStatus
-from hashell.ra.agent_types import AgentId
-from hashell.ra.bundled_agents import NEVER_PAUSED
+from hashell.ra.agent_types import NEVER_PAUSED, AgentId
 from hashell.ra.virtual_ip.address_guard import SILENCED
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
@@ -255,7 +254,7 @@ class LocalExecutor(NodeExecutor):
             return
         self.ctx.log("notice", f"{resource.id} keeps running on {self.node}: its migration has not paused it")
         result = replace(done.result, run_time=resource.last.result.run_time)
-        parameters = resource.parameters or {}
+        parameters = dict(resource.parameters or {})
         start = Operation(resource.id, "start", 0, _OWN_KEY, result, parameters, call_id=done.call_id)
         self._write(resource, start, "controld_update_resource_history")  # first, because the failure wakes the DC
         super()._finish(token, migration)

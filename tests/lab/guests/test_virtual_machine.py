@@ -163,6 +163,8 @@ def test_loss_of_the_target_leaves_the_guest_running_on_the_source(scenario: Sce
         scenario.begin_slow_move()
         with scenario.lose(scenario.spare):
             scenario.end_slow_move()
+        assert "resource cleanup guest" in run(scenario.owner, "status")
+        run(scenario.owner, "-w", "resource", "cleanup", "guest")
     move(scenario)
 
 

@@ -31,6 +31,7 @@ _PASSED = {
     "tools": "the tools for handlers and containers are installed",
     "files": "the configured programs, files and devices exist",
     "libvirt": "libvirt answers, and the guests' disks and networks exist",
+    "nfs-locks": "the NFS server grants no delegations",
     "boot": "only the cluster starts the resources",
     "mounts": "the managed file systems are usable",
     "storage": "the CIB can be stored",

@@ -111,6 +111,8 @@ class Requirements:
                 yield from self._list_for_parameters(primitive, agent)
                 if agent.type == libvirt.AGENT:
                     yield from self._list_for_domain(primitive)
+                if agent.type == "nfsserver":
+                    yield self._advise_against_delegations(primitive)
 
     def list_for_boot(self, resource: _Element, *, is_movable: bool) -> Iterator[Requirement]:
         """Yield tests that the host does not start a top-level resource at boot, which could then run twice."""
@@ -208,6 +210,13 @@ class Requirements:
         if is_independent or not self._has_managed_interfaces:
             yield require(domain.build_bridge_test(), "a bridge or network interface", "configure it there")
         yield require(domain.build_network_test(), "an active virtual network", to_start)._replace(after=answers)
+
+    def _advise_against_delegations(self, primitive: _Element) -> Requirement:
+        """Return a test for the kernel setting without which a failover can give two NFS clients the same lock."""
+        message = f"after a failover to {self._node}, an NFS client can get a file lock that another still holds"
+        advice = "run sysctl fs.leases-enable=0 there, and set it in /etc/sysctl.d"
+        test = f'v=$(sysctl -n fs.leases-enable 2>/dev/null) || exit {SKIPPED}; test "$v" = 0'
+        return Requirement(test, Check("nfs-locks", State.NOTE, message, advice, self._node, primitive.get("id", "")))
 
     def _require_path(self, primitive: _Element, word: str, flag: str, name: str, unless: str) -> Requirement:
         """Return a shell test that a path needed by a resource exists on the node.

@@ -233,3 +233,17 @@ def test_unit_needs_its_user_and_environment_file(
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
     found = inspect('<primitive id="web" class="systemd" type="web"/>', tmp_path, "files")
     assert [lacking in message for message in found] == [True] * bool(lacking)
+
+
+@pytest.mark.parametrize(("script", "states"), [("echo 1", [State.NOTE]), ("echo 0", [State.OK]), ("exit 255", [])])
+def test_nfs_delegations_are_noted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, script: str, states: list[State]
+) -> None:
+    (tmp_path / "sysctl").write_text(f"#!/bin/sh\n{script}\n")
+    (tmp_path / "sysctl").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    server = build_primitive("nfsserver", "nfs_no_notify", "true")
+    query = CibQuery(etree.XML(f"<cib><configuration><resources>{server}</resources></configuration></cib>"))
+    needs = Requirements(query, NodeSettings(), "node1", {}).list_for(next(query.primitives()))
+    checks = host_checks.evaluate(HOST, [each for each in needs if each.failure.id == "nfs-locks"])
+    assert [check.state for check in checks] == states

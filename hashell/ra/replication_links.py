@@ -14,6 +14,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.model import paf_holds
+from hashell.model.drbd_events import list_objects
 from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG, PGSQL_AGENT
 from hashell.ra.agent_types import AgentId
 from hashell.ra.registry import AGENT_WORKING_DIRECTORY
@@ -41,31 +42,67 @@ def has_links(agent: AgentId, params: Mapping[str, str]) -> bool:
 async def end_link(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
     """End a running resource's link to a fenced node, and return whether it had one. Raises LinkError."""
     try:
-        if str(agent) == DRBD_AGENT:
-            return await _disconnect_drbd(params, node)
-        return await _terminate_wal_sender(agent, params, node)
+        if str(agent) != DRBD_AGENT:
+            return await _terminate_wal_sender(agent, params, node)
+        version = PROC_DRBD.read_text()
+        if version.startswith("version: 9."):
+            return await _disconnect_drbd_9(params, node)
+        return version.startswith("version: 8.4") and await _disconnect_drbd_8(params, node)
     except (OSError, KeyError, ValueError, etree.XMLSyntaxError) as error:  # KeyError: an unknown user
         raise LinkError(str(error)) from error
 
 
-async def _disconnect_drbd(params: Mapping[str, str], node: str) -> bool:
+async def _disconnect_drbd_8(params: Mapping[str, str], node: str) -> bool:
     """Make DRBD 8.4 drop its connection to a node, and wait for a new one."""
     drbdadm, resource = ("drbdadm", "-c", params.get("drbdconf") or DRBD_CONFIG), params["drbd_resource"]
-    if not PROC_DRBD.read_text().startswith("version: 8.4"):
-        return False
     hosts = etree.fromstring((await _run(*drbdadm, "dump-xml", resource)).encode()).findall("host")
     own = next((host for host in hosts if host.get("name") == os.uname().nodename), None)
     peer = next((host for host in hosts if host is not own and _is_same_host(host.get("name", ""), node)), None)
     if own is None or peer is None or not _is_connected(own):
         return False
-    # If the wrong host was switched off, the connection is all that keeps DRBD from having two primaries.
-    if await _answers(peer, own):
-        raise LinkError("the node still answers on the replication network")
-    try:
-        await _run(*drbdadm, "disconnect", "--force", resource)
-    finally:
-        await _run(*drbdadm, "connect", resource)
+    address = peer.find("address")
+    if address is None or address.get("family") not in ("ipv4", "ipv6"):
+        raise LinkError("DRBD does not use TCP")
+    await _require_silence(own.findtext("address", ""), address.text or "", int(address.get("port", "")))
+    await _reconnect(drbdadm, resource)
     return True
+
+
+async def _disconnect_drbd_9(params: Mapping[str, str], node: str) -> bool:
+    """Make DRBD 9 drop its only connection, if that is to a node, and wait for a new one.
+
+    With a third host, DRBD would wait for that host to notice the loss too, with a disk that has no promotion score.
+    """
+    resource = params["drbd_resource"]
+    events = await _run("drbdsetup", "events2", "--now", resource)
+    connections = list_objects(events, "connection")
+    if len(connections) != 1:
+        return False
+    (peer,) = connections
+    if peer["connection"] != "Connected" or not _is_same_host(peer["conn-name"], node):
+        return False
+    paths = list_objects(events, "path")
+    if not paths:
+        raise LinkError("DRBD does not report the node's address")
+    for path in paths:
+        source, _ = _parse_address(path["local"])
+        await _require_silence(source, *_parse_address(path["peer"]))
+    await _reconnect(("drbdsetup",), resource, peer["peer-node-id"])
+    return True
+
+
+async def _reconnect(program: tuple[str, ...], *connection: str) -> None:
+    try:
+        await _run(*program, "disconnect", "--force", *connection)
+    finally:
+        await _run(*program, "connect", *connection)
+
+
+def _parse_address(text: str) -> tuple[str, int]:
+    """Return the host and the port of a path's address, such as `ipv6:[2001:db8::1]:7788`. Raises LinkError."""
+    if not (address := re.fullmatch(r"ipv[46]:\[?(.+?)\]?:(\d+)", text)):
+        raise LinkError("DRBD does not use TCP")
+    return address[1], int(address[2])
 
 
 def _is_same_host(first: str, second: str) -> bool:
@@ -80,19 +117,19 @@ def _is_connected(host: etree._Element) -> bool:
     return any(device.get("minor") in connected for device in host.iter("device"))
 
 
-async def _answers(peer: etree._Element, own: etree._Element) -> bool:
-    """Return whether a `<host>` accepts or refuses a connection to its DRBD port."""
-    address = peer.find("address")
-    if address is None or address.get("family") not in ("ipv4", "ipv6"):
-        raise LinkError("DRBD does not use TCP")
-    source = own.findtext("address", ""), 0
+async def _require_silence(source: str, address: str, port: int) -> None:
+    """Raise LinkError if the peer accepts or refuses a connection to its DRBD port.
+
+    If the wrong host was switched off, the connection is all that keeps DRBD from having two primaries.
+    """
     try:
         async with asyncio.timeout(_ANSWER_SECONDS):
-            _, writer = await asyncio.open_connection(address.text, int(address.get("port", "")), local_addr=source)
+            _, writer = await asyncio.open_connection(address, port, local_addr=(source, 0))
+        writer.close()
     except OSError as error:
-        return isinstance(error, ConnectionError)
-    writer.close()
-    return True
+        if not isinstance(error, ConnectionError):
+            return
+    raise LinkError("the node still answers on the replication network")
 
 
 async def _terminate_wal_sender(agent: AgentId, params: Mapping[str, str], node: str) -> bool:

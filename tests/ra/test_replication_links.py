@@ -19,6 +19,7 @@ DRBD = AgentId.parse("ocf:linbit:drbd")
 CONNECTED = (
     "version: 8.4.11 (api:1/proto:86-101)\n 3: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n"
 )
+CONNECTION = "conn-name:node2.example.com connection:Connected"
 HOST = '<host name="{}"><volume><device minor="3"/></volume><address family="ipv4" port="{}">127.0.0.1</address></host>'
 
 
@@ -38,6 +39,18 @@ class Drbd:
             f'echo "$*" >>{self._calls}\n'
         )
         self.program.chmod(0o755)
+
+    def use_version_9(self, *connections: str) -> None:
+        """Report connections such as "conn-name:HOST connection:STATE", each with a path to the peer's port."""
+        self.proc.write_text("version: 9.2.16 (api:2/proto:118-123)\n")
+        path = f"local:ipv4:127.0.0.1:1 peer:ipv4:127.0.0.1:{self.peer.getsockname()[1]}"
+        events = "".join(
+            f"exists connection name:r0 peer-node-id:{number} {text}\nexists path name:r0 {path}\n"
+            for number, text in enumerate(connections, 1)
+        )
+        program = self.program.with_name("drbdsetup")
+        program.write_text(f"#!/bin/sh\n[ $1 = events2 ] && echo '{events}' && exit\necho \"$*\" >>{self._calls}\n")
+        program.chmod(0o755)
 
     def fence(self, node: str) -> bool:
         return asyncio.run(end_link(DRBD, {"drbd_resource": "r0"}, node))
@@ -72,9 +85,8 @@ def test_fencing_of_another_node_changes_nothing(drbd: Drbd, node: str) -> None:
     [
         CONNECTED.replace("Connected ro:Secondary/Primary", "StandAlone ro:Secondary/Unknown"),
         CONNECTED.replace(" 3:", " 13:"),
-        "version: 9.2.12 (api:2/proto:118-122)\n",
     ],
-    ids=["disconnected", "other-resource", "drbd-9"],
+    ids=["disconnected", "other-resource"],
 )
 def test_only_a_connected_resource_of_drbd_8_is_touched(drbd: Drbd, state: str) -> None:
     drbd.proc.write_text(state)
@@ -82,8 +94,33 @@ def test_only_a_connected_resource_of_drbd_8_is_touched(drbd: Drbd, state: str) 
     assert not drbd.list_calls()
 
 
+def test_silent_peer_of_drbd_9_is_dropped_and_awaited_again(drbd: Drbd) -> None:
+    drbd.use_version_9(CONNECTION)
+    assert drbd.fence("node2")
+    assert drbd.list_calls() == ["disconnect --force r0 1", "connect r0 1"]
+
+
+@pytest.mark.parametrize(
+    "connections",
+    [
+        [],
+        [CONNECTION.replace("Connected", "StandAlone")],
+        [CONNECTION.replace("node2", "node3")],
+        [CONNECTION, CONNECTION.replace("node2", "node3")],
+    ],
+    ids=["down", "disconnected", "other-node", "third-host"],
+)
+def test_drbd_9_is_touched_only_if_the_node_is_its_one_connected_peer(drbd: Drbd, connections: list[str]) -> None:
+    drbd.use_version_9(*connections)
+    assert not drbd.fence("node2")
+    assert not drbd.list_calls()
+
+
+@pytest.mark.parametrize("version", [8, 9])
 @pytest.mark.parametrize("accepts", [True, False])
-def test_peer_that_answers_stays_connected(drbd: Drbd, accepts: bool) -> None:
+def test_peer_that_answers_stays_connected(drbd: Drbd, accepts: bool, version: int) -> None:
+    if version == 9:
+        drbd.use_version_9(CONNECTION)
     if accepts:
         drbd.peer.listen(5)
     else:

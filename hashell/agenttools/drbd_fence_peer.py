@@ -25,7 +25,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.options import Options
 from hashell.model.cib.document import CallOption
-from hashell.model.drbd_constraint import Constraint, classify_peers, find_constraint
+from hashell.model.drbd_constraint import Constraint, classify_peers, find_constraint, list_down_peers
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import HANDLER_ATTRIBUTE, ActiveFault, FaultId, format_faults
 from hashell.settings import NodeSettings
@@ -133,7 +133,10 @@ class Handler:
             try:
                 if not replica.is_current:
                     raise _Unconfirmed("its disk is not known to be up to date")
-                return await self._ban_peers()
+                if replica.has_all_replicas:
+                    self._log("the lost peer has no disk, and all replicas are up to date")
+                    return PEER_BANNED
+                return await self._ban_peers(replica)
             except _Unconfirmed as error:
                 reason = str(error)
             except CibError as error:
@@ -166,12 +169,16 @@ class Handler:
         await self._read_cib()  # The reply shows that the CIB manager has the request.
         self._log(f"the replicas are in sync; removing {constraint.id}")
 
-    async def _ban_peers(self) -> int:
+    async def _ban_peers(self, replica: Replica) -> int:
         """Write the constraint, and return the exit code if all running nodes have it. Raises _Unconfirmed."""
         cib = await self._read_cib()
         constraint = find_constraint(cib, self._resource, self._node)
         if constraint is None:
             raise _Unconfirmed(f"no promotable clone has drbd_resource={self._resource}")
+        if replica.may_be_stale and not replica.is_primary and (down := list_down_peers(cib, self._node)):
+            raise _Unconfirmed(
+                f"{', '.join(down)} may have newer data; with a third host, DRBD needs `quorum majority`"
+            )
         if self._first_token is None:
             self._first_token = constraint.read_token(cib)
         if not self._is_renewed(constraint, cib):

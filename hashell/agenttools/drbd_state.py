@@ -9,6 +9,7 @@ from pathlib import Path
 
 from hashell.agenttools.errors import ToolError
 from hashell.lightclass import dataclass
+from hashell.model.drbd_events import SAFE_QUORUM, list_objects
 
 _PROC = Path("/proc/drbd")
 _DEVICE = re.compile(r"^ *(\d+): cs:(\S+) ro:(\w+)/\S+ ds:(\w+)/(\w+)", re.MULTILINE)
@@ -25,6 +26,10 @@ class Replica:
     is_current: bool  #: the local disks are UpToDate
     is_connected: bool  #: to the peer that the handler was called for
     is_in_sync: bool  #: the disks of this node and of all peers are UpToDate
+    #: The handler was called for a diskless peer, and all replicas were up to date then and still are.
+    has_all_replicas: bool = False
+    #: A restarted disk may be UpToDate without having met its peer, because there is a third host but no quorum.
+    may_be_stale: bool = False
 
 
 def read_replica(resource: str, environment: Mapping[str, str]) -> Replica:
@@ -36,12 +41,18 @@ def read_replica(resource: str, environment: Mapping[str, str]) -> Replica:
     # In DRBD 8.4, drbdsetup can wait for the promotion that has called the handler. DRBD 9 has no devices in /proc.
     if text.startswith("version: 8."):
         return parse_proc(text, environment.get("DRBD_MINOR", "").split())
-    command = ["drbdsetup", "events2", "--now", resource]
+    events = _run_drbdsetup("events2", "--now", resource)
+    settings = _run_drbdsetup("show", resource) if len(list_objects(events, "connection")) > 1 else ""
+    peer, up_to_date = environment.get("DRBD_PEER_NODE_ID", ""), environment.get("UP_TO_DATE_NODES", "")
+    return parse_events(events, peer, up_to_date, settings)
+
+
+def _run_drbdsetup(*words: str) -> str:
+    command = ["drbdsetup", *words]
     try:
-        output = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT, check=True).stdout
+        return subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT, check=True).stdout
     except subprocess.SubprocessError as error:
-        raise ToolError(f"cannot read the state of {resource}: {error}") from None
-    return parse_events(output, environment.get("DRBD_PEER_NODE_ID", ""))
+        raise ToolError(f"cannot read the state of {words[-1]}: {error}") from None
 
 
 def parse_proc(text: str, minors: Collection[str]) -> Replica:
@@ -58,22 +69,31 @@ def parse_proc(text: str, minors: Collection[str]) -> Replica:
     )
 
 
-def parse_events(text: str, peer: str) -> Replica:
-    """Parse DRBD 9's `drbdsetup events2 --now` for one resource. `peer` is a node id, or "" for all peers.
+def parse_events(text: str, peer: str, up_to_date: str = "", settings: str = "") -> Replica:
+    """Parse DRBD 9's `drbdsetup events2 --now` for one resource. Raises ToolError if the resource is not up.
 
-    Raises ToolError if the resource is not up.
+    `peer` is a node id, or "" for all peers. `up_to_date` is the handler's UP_TO_DATE_NODES, and `settings` is the
+    output of `drbdsetup show`.
     """
-    objects: dict[str, list[dict[str, str]]] = {"resource": [], "connection": [], "device": [], "peer-device": []}
-    for kind, fields in re.findall(r"^exists (\S+) (.*)", text, re.MULTILINE):
-        objects.get(kind, []).append(dict(re.findall(r"([\w-]+):(\S+)", fields)))
-    if not objects["device"]:
+    disks = {each.get("disk") for each in list_objects(text, "device")}
+    if not disks:
         raise ToolError("the resource is not up")
-    disks = {each.get("disk") for each in objects["device"]}
-    peer_disks = {each.get("peer-disk") for each in objects["peer-device"] if each.get("peer-client") != "yes"}
-    connections = {each.get("connection") for each in objects["connection"] if peer in ("", each.get("peer-node-id"))}
+    peer_disks = [each for each in list_objects(text, "peer-device") if each.get("peer-client") != "yes"]
+    replicas = {each.get("peer-node-id", "") for each in peer_disks}
+    connections = list_objects(text, "connection")
+    states = {each.get("connection") for each in connections if peer in ("", each.get("peer-node-id"))}
+    is_in_sync = disks == {each.get("peer-disk") for each in peer_disks} == {_UP_TO_DATE}
     return Replica(
-        is_primary=any(each.get("role") == "Primary" for each in objects["resource"]),
+        is_primary=any(each.get("role") == "Primary" for each in list_objects(text, "resource")),
         is_current=disks == {_UP_TO_DATE},
-        is_connected=connections == {"Connected"},
-        is_in_sync=disks == peer_disks == {_UP_TO_DATE},
+        is_connected=states == {"Connected"},
+        is_in_sync=is_in_sync,
+        has_all_replicas=is_in_sync and peer not in ("", *replicas) and replicas <= _parse_node_mask(up_to_date),
+        may_be_stale=len(connections) > 1 and not re.search(rf"^\s*quorum\s+({SAFE_QUORUM});", settings, re.MULTILINE),
     )
+
+
+def _parse_node_mask(text: str) -> set[str]:
+    """Return the node ids whose bits are set in a hexadecimal mask, or none if the text is not such a mask."""
+    mask = int(text, 16) if re.fullmatch(r"0x[0-9A-Fa-f]+", text) else 0
+    return {str(node) for node in range(mask.bit_length()) if mask >> node & 1}

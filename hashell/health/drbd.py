@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from shlex import quote
 
+from hashell.model.drbd_events import SAFE_QUORUM
+
 _OPTIONS = ("-a ", "--fencing-attribute ", "--fencing-attribute=")
 _KERNEL_PATH = "/sbin:/usr/sbin:/bin:/usr/bin"
 
@@ -26,6 +28,16 @@ def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str
     patterns = " ".join(f"-e {quote(text)}" for text in accepted)
     handlers = f"{_dump(config)} | grep crm-fence-peer | tr -s \"'\\\" \" ' '"
     return f"uname -n | grep -qixF -e {quote(node)} || ! {handlers} | grep -qvF -f /dev/null {patterns}"
+
+
+def build_quorum_test(config: str, resource: str) -> str:
+    """Return a shell test that fails if a DRBD 9 resource has a third host but no quorum.
+
+    A stale replica that has restarted then takes itself to be up to date as soon as it loses that host.
+    """
+    commands = f"drbdadm --dry-run -c {quote(config)} up {quote(resource)} 2>/dev/null"
+    has_two_hosts = f'[ "$({commands} | grep -c " new-peer ")" -lt 2 ]'
+    return f"{has_two_hosts} || {commands} | grep -qE -e '--quorum=({SAFE_QUORUM})'"
 
 
 def _dump(config: str) -> str:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from hashell.deploy.host_setup.system import format_label_command
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.editable_cib import Cib
-from hashell.health.drbd import build_handler_test, build_installation_test
+from hashell.health.drbd import build_handler_test, build_installation_test, build_quorum_test
 from hashell.health.results import Check, State
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.query import CibQuery
@@ -167,6 +167,9 @@ class Requirements:
             name = "a node attribute for DRBD's fence-peer handler, which takes the host name for the node name"
             advice = "give each node its own value of an attribute, and add `--fencing-attribute NAME` to the handler"
             yield self._require("tools", primitive, test, name, advice)
+            test = build_quorum_test(config, values.get("drbd_resource") or "")
+            advice = "set `quorum majority` in the options of the DRBD resource on all hosts, and run `drbdadm adjust`"
+            yield self._require("tools", primitive, test, "DRBD's own quorum, which a third DRBD host requires", advice)
         disk = values.get("device", "")
         is_fixed = agent.type == "Filesystem" and disk.startswith("/dev/") and is_self_contained(self._query, primitive)
         is_fixed |= disk.startswith(("/dev/disk/by-id/wwn-", "/dev/disk/by-id/scsi-"))

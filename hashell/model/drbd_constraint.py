@@ -79,17 +79,27 @@ def classify_peers(cib: etree._Element, node: str) -> tuple[list[str], list[str]
     All cluster nodes count, because DRBD's host names need not match theirs, and any of them may become the DC.
     A node that has just returned counts as a member, because its join may be waiting for the caller's promotion.
     """
-    states = {state.get("id"): state for state in cib.iterfind("status/node_state")}
     members, lost = [], []
-    for entry in cib.iterfind("configuration/nodes/node"):
-        name, state = entry.get("uname", ""), states.get(entry.get("id"))
-        if name == node or entry.get("type") == "remote" or (state is not None and _has_stopped_drbd(cib, state)):
+    for name, state in _list_peers(cib, node):
+        if state is not None and _has_stopped_drbd(cib, state):
             continue
         if state is not None and (is_member(state) or has_controller(state)):
             members.append(name)
         else:
             lost.append(name)
     return members, lost
+
+
+def list_down_peers(cib: etree._Element, node: str) -> list[str]:
+    """Return the other cluster nodes that are safely down."""
+    return [name for name, state in _list_peers(cib, node) if state is not None and _has_stopped_drbd(cib, state)]
+
+
+def _list_peers(cib: etree._Element, node: str) -> list[tuple[str, etree._Element | None]]:
+    """Return the name and the `<node_state>` of each other cluster node."""
+    states = {state.get("id"): state for state in cib.iterfind("status/node_state")}
+    entries = (entry for entry in cib.iterfind("configuration/nodes/node") if entry.get("type") != "remote")
+    return [(entry.get("uname", ""), states.get(entry.get("id"))) for entry in entries if entry.get("uname") != node]
 
 
 def _has_stopped_drbd(cib: etree._Element, state: etree._Element) -> bool:

@@ -19,6 +19,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.cli import main
 from hashell.client.faults import read_faults
 from hashell.client.sources import find_source
+from hashell.lightclass import replace
 from hashell.model.faults import FaultId
 from hashell.ra.bundled_agents import TOOLS
 from tests.support.patience import wait_until
@@ -109,6 +110,17 @@ def test_disk_that_has_not_met_its_peer_since_it_started_is_not_promoted():
     assert not read_owner()
 
 
+def test_loss_of_a_diskless_peer_bans_no_replica():
+    assert call(Handler.fence, "node1", replace(PRIMARY, has_all_replicas=True)) == PEER_BANNED
+    with pytest.raises(ToolError):
+        call(Handler.fence, "node1", replace(RESTARTED, has_all_replicas=True))
+    assert not read_owner()
+
+
+def test_disk_that_may_be_stale_is_promoted_while_all_nodes_answer():
+    assert call(Handler.fence, "node1", replace(SECONDARY, may_be_stale=True)) == PEER_BANNED
+
+
 def test_only_the_owner_lifts_the_ban_and_only_when_the_replicas_are_in_sync():
     call(Handler.fence, "node1", PRIMARY)
     call(Handler.unfence, "node2", IN_SYNC)
@@ -167,3 +179,8 @@ def test_primary_waits_until_a_lost_peer_is_confirmed_down():
         finally:
             states.append(RESYNCHRONIZING)
     assert read_owner() == "node1"
+
+    with pytest.raises(ToolError):
+        call(Handler.fence, "node1", replace(SECONDARY, may_be_stale=True))
+    for state in (SECONDARY, replace(PRIMARY, may_be_stale=True)):
+        assert call(Handler.fence, "node1", state) == PEER_DOWN

@@ -22,6 +22,7 @@ def events(role, disk, *peers):
     return "\n".join([*lines, "exists -"])
 
 
+QUORUM = "options {\n    quorum  \tmajority;\n    quorum-minimum-redundancy\t2;\n}"
 IN_SYNC = "cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate"
 LOST = "cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown"
 
@@ -54,13 +55,42 @@ def test_unconfigured_device_is_an_error(minors):
 
 def test_version_9_follows_the_connection_that_the_handler_was_called_for():
     text = events("Primary", "UpToDate", ("Connected", "UpToDate"), ("Connecting", "DUnknown"))
-    assert parse_events(text, "1") == Replica(True, True, True, False)
-    assert parse_events(text, "2") == parse_events(text, "") == Replica(True, True, False, False)
+    assert parse_events(text, "1", settings=QUORUM) == Replica(True, True, True, False)
+    for peer in ("2", ""):
+        assert parse_events(text, peer, settings=QUORUM) == Replica(True, True, False, False)
 
 
 def test_diskless_client_of_version_9_does_not_keep_the_replicas_from_being_in_sync():
     text = events("Secondary", "UpToDate", ("Connected", "UpToDate"), ("Connected", "Diskless peer-client:yes"))
-    assert parse_events(text, "") == Replica(False, True, True, True)
+    assert parse_events(text, "", settings=QUORUM) == Replica(False, True, True, True)
+
+
+@pytest.mark.parametrize(
+    ("replica", "peer", "up_to_date", "expected"),
+    [
+        (("Connected", "UpToDate"), "2", "0x00000003", True),
+        (("Connected", "UpToDate"), "2", "0x00000001", False),
+        (("Connected", "UpToDate"), "2", "", False),
+        (("Connected", "UpToDate"), "2", "three", False),
+        (("Connected", "UpToDate"), "1", "0x00000003", False),
+        (("Connected", "UpToDate"), "", "0x00000003", False),
+        (("Connecting", "DUnknown"), "2", "0x00000003", False),
+    ],
+)
+def test_no_replica_is_lost_only_if_the_peer_is_diskless_and_the_others_are_up_to_date(
+    replica, peer, up_to_date, expected
+):
+    text = events("Primary", "UpToDate", replica, ("Connecting", "DUnknown peer-client:yes"))
+    assert parse_events(text, peer, up_to_date).has_all_replicas == expected
+
+
+@pytest.mark.parametrize(
+    ("peers", "quorum", "expected"),
+    [(1, "off", False), (2, "off", True), (2, "1", True), (2, "2", False), (2, "majority", False), (2, "all", False)],
+)
+def test_disk_may_be_stale_with_a_third_host_but_no_quorum(peers, quorum, expected):
+    text = events("Secondary", "UpToDate", *[("Connecting", "DUnknown")] * peers)
+    assert parse_events(text, "1", settings=QUORUM.replace("majority", quorum)).may_be_stale == expected
 
 
 def test_resource_of_version_9_that_is_down_is_an_error():

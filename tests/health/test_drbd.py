@@ -8,6 +8,7 @@ import subprocess
 import pytest
 from lxml import etree
 
+from hashell.health.drbd import build_quorum_test
 from hashell.health.requirements import Requirements
 from hashell.model.query import CibQuery
 from hashell.ra import tool_wrappers
@@ -44,3 +45,15 @@ def test_handler_must_exist_and_identify_its_node(tmp_path, hostname, handler, a
     tests = [each.test for each in requirements.list_for(next(query.primitives())) if each.failure.id == "tools"]
     codes = [subprocess.call(["sh", "-c", test], env={"PATH": f"{tmp_path}:{os.defpath}"}) for test in tests]
     assert any(codes) != is_met
+
+
+@pytest.mark.parametrize(
+    ("peers", "options", "is_met"),
+    [(0, "", True), (1, "", True), (2, "", False), (2, "--quorum=1", False), (2, "--quorum=majority", True)],
+)
+def test_third_drbd_host_needs_quorum(tmp_path, peers, options, is_met):
+    commands = f"drbdsetup new-resource r0 0 {options}\n" + "drbdsetup new-peer r0 1\n" * peers
+    (tmp_path / "drbdadm").write_text(f"#!/bin/sh\necho '{commands}'\n")
+    (tmp_path / "drbdadm").chmod(0o755)
+    test = build_quorum_test("/etc/drbd.conf", "r0")
+    assert (subprocess.call(["sh", "-c", test], env={"PATH": f"{tmp_path}:{os.defpath}"}) == 0) == is_met

@@ -45,6 +45,11 @@ ALLOWED_SKIPS = (
         "Corosync itself does not survive it",
         "Corosync fails on these packets, so only rings without it receive them.",
     ),
+    AllowedSkip(
+        "tests/vm/test_drbd9.py::*",
+        "HASHELL_DRBD9_MODULES names no directory",
+        "Debian has no package of DRBD 9's kernel module.",
+    ),
 )
 
 

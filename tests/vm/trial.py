@@ -121,7 +121,7 @@ class Trial:
         time.sleep(_STALE_SECONDS)
         assert explanation in pair.run("hashell status", stale)
         assert pair.list_fenced() == self._fenced
-        assert not pair.succeeds("grep -qs ro:Primary /proc/drbd", stale)
+        assert not pair.succeeds(f"{pair.workload.drbd_state} | grep -q ro:Primary", stale)
         assert not pair.list_owners()
 
     def _boot_survivor(self) -> None:
@@ -159,7 +159,7 @@ class Trial:
         with self._block_replication(primary):
             self.pair.run(f"hashell -y -F node standby {primary}")
             self.pair.wait_until_idle()
-            assert self.pair.succeeds("grep -q ro:Secondary/ /proc/drbd", stale)
+            assert self.pair.succeeds(f"{self.pair.workload.drbd_state} | grep -q ro:Secondary/", stale)
             assert not self.pair.list_owners()
         self.pair.run(f"hashell -y node online {primary}", stale)
         self.pair.wait_until_redundant()
@@ -231,7 +231,7 @@ class Trial:
         """Cut DRBD's link for the block, which begins when the primary writes alone."""
         route = f"blackhole {REPLICATION_NET}.{NODES[primary]}"
         self.pair.run(f"ip route add {route}", find_peer(primary))
-        self.pair.wait_for("grep -q ds:UpToDate/Outdated /proc/drbd", primary)
+        self.pair.wait_for(f"{self.pair.workload.drbd_state} | grep -q ds:UpToDate/Outdated", primary)
         self._wait_for_writes(primary)
         yield
         self.pair.run(f"ip route del {route}", find_peer(primary))

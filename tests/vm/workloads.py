@@ -19,6 +19,7 @@ class Workload:
     format: str  #: runs on one node afterwards
     is_ready: str  #: succeeds on a node that could take over
     fsck: str  #: succeeds on a stopped node whose disk is undamaged
+    drbd_state: str = "cat /proc/drbd"  #: prints the role and the disk states as DRBD 8.4 does
     directory: str = MOUNTPOINT  #: where the nodes have the written files
     mount: str = ""  #: runs on a third guest, which then does all the writing
     packages: tuple[str, ...] = ()

@@ -17,7 +17,9 @@ from hashell.model.fencing_lease_policy.early_failover import running_histories
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method
+from hashell.model.result_codes import ExecStatus
 from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer_of
 from hashell.operations.context import Context
 from hashell.status.membership.ring_status import RingView
 from hashell.status.simulation.fault_tolerance import FaultSimulator
@@ -95,8 +97,10 @@ def without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *,
             clear_node_attribute(wanted, name, "maintenance")
     if killed:
         _disable_migration(wanted, working)
-    elif CibQuery(cib).is_enabled("shutdown-lock"):
-        request_shutdown(wanted.root, working)
+    else:
+        _complete_arrivals(wanted.root, working)
+        if CibQuery(cib).is_enabled("shutdown-lock"):
+            request_shutdown(wanted.root, working)
     if (working or voters) and not keeps_quorum(cib, names, ring):
         wanted.root.set("have-quorum", "0")
         if killed and CibQuery(cib).option("no-quorum-policy").lower() == "freeze":
@@ -113,6 +117,15 @@ def request_shutdown(cib: _Element, names: Collection[str]) -> None:
 def find_members(cib: _Element) -> set[str]:
     """Return the names of the nodes that are cluster members."""
     return {state.get("uname", "") for state in cib.iterfind("status/node_state") if is_member(state)}
+
+
+def _complete_arrivals(cib: _Element, names: Collection[str]) -> None:
+    """Record the running live migrations to these nodes as successful, because a node stops only after them."""
+    path = f".//lrm_rsc_op[@operation='migrate_to'][@op-status='{ExecStatus.PENDING.value}']"
+    for state in cib.iterfind("status/node_state"):
+        for entry in (each for each in state.iterfind(path) if each.get("migrate_target") in names):
+            call_id = max(integer_of(other, "call-id") for other in state.iter("lrm_rsc_op")) + 1
+            entry.attrib.update({"op-status": "0", "rc-code": "0", "call-id": str(call_id)})
 
 
 def _disable_migration(cib: Cib, names: Collection[str]) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.lightclass import dataclass
 from hashell.status.listing.failures import format_ctime
 from hashell.status.listing.node_list import feature_set, node_title
 
@@ -13,45 +12,11 @@ if TYPE_CHECKING:
     from hashell.status.listing.outline import Outline
 
 
-@dataclass(frozen=True)
-class SummaryFields:
-    """The fields of the cluster summary, formatted for display."""
-
-    name: str
-    stack: str
-    daemons: str
-    dc: str
-    dc_id: str
-    dc_version: str
-    quorum: bool
-    mixed: bool
-    updated: str
-    changed: str
-    user: str
-    client: str
-    origin: str
+def read_stack(facts: Facts) -> str:
+    return facts.ws.options.get("cluster-infrastructure") or "unknown"
 
 
-def build_summary_fields(facts: Facts) -> SummaryFields:
-    ws, cib = facts.ws, facts.cib
-    return SummaryFields(
-        name=ws.options.get("cluster-name", ""),
-        stack=ws.options.get("cluster-infrastructure") or "unknown",
-        daemons=facts.daemons,
-        dc=ws.dc_node.name if ws.dc_node else "",
-        dc_id=ws.dc_node.id if ws.dc_node else "",
-        dc_version=ws.options.get("dc-version") or "",
-        quorum=ws.quorate,
-        mixed=_has_mixed_versions(facts),
-        updated=format_ctime(ws, facts.now),
-        changed=cib.get("cib-last-written") or "",
-        user=cib.get("update-user") or "",
-        client=cib.get("update-client") or "",
-        origin=cib.get("update-origin") or "",
-    )
-
-
-def _has_mixed_versions(facts: Facts) -> bool:
+def has_mixed_versions(facts: Facts) -> bool:
     """Return whether the active cluster nodes report different CRM feature sets.
 
     Pending nodes are ignored, because they have not reported one yet.
@@ -61,22 +26,22 @@ def _has_mixed_versions(facts: Facts) -> bool:
 
 def write_summary(facts: Facts, out: Outline) -> None:
     """Write the `Cluster Summary` section. With headers hidden, report only a missing DC."""
-    head = build_summary_fields(facts)
     if not facts.display.headers:
         if facts.ws.dc_node is None:
             out.begin("Cluster Summary")
-            _write_dc(facts, head, out)
+            _write_dc(facts, out)
             out.end()
             out.blank()
         return
     omitted = facts.display.omitted
     out.begin("Cluster Summary")
     if "stack" not in omitted:
-        _write_field(out, "Stack", head.stack, *((" (", f"Pacemaker is {head.daemons}", ")") if head.daemons else ()))
+        state = (" (", f"Pacemaker is {facts.daemons}", ")") if facts.daemons else ()
+        _write_field(out, "Stack", read_stack(facts), *state)
     if "dc" not in omitted or facts.ws.dc_node is None:
-        _write_dc(facts, head, out)
+        _write_dc(facts, out)
     if "times" not in omitted:
-        _write_times(facts, head, out)
+        _write_times(facts, out)
     if "counts" not in omitted:
         _write_counts(facts, out)
     out.end()
@@ -85,11 +50,11 @@ def write_summary(facts: Facts, out: Outline) -> None:
     out.blank()
 
 
-def _write_times(facts: Facts, head: SummaryFields, out: Outline) -> None:
-    _write_field(out, "Last updated", head.updated, *((" on ", facts.host) if facts.host else ()))
-    changed = head.changed
-    for word, value in (("by", head.user), ("via", head.client), ("on", head.origin)):
-        if value:
+def _write_times(facts: Facts, out: Outline) -> None:
+    _write_field(out, "Last updated", format_ctime(facts.ws, facts.now), *((" on ", facts.host) if facts.host else ()))
+    changed = facts.cib.get("cib-last-written", "")
+    for word, name in (("by", "update-user"), ("via", "update-client"), ("on", "update-origin")):
+        if value := facts.cib.get(name):
             changed += f" {word} {value}"
     _write_field(out, "Last change", changed, gap="  ")
 
@@ -110,18 +75,18 @@ def _write_field(out: Outline, name: str, *value: str, gap: str = " ") -> None:
     out.item(f"{name}:{gap}{''.join(value)}", spans=[("bold", f"{name}: "), *(("", piece) for piece in value)])
 
 
-def _write_dc(facts: Facts, head: SummaryFields, out: Outline) -> None:
+def _write_dc(facts: Facts, out: Outline) -> None:
     ws = facts.ws
     if ws.dc_node is None:
         out.item("Current DC: NONE", spans=[("bold", "Current DC: "), ("warning", "NONE")])
         return
-    dc = f"{node_title(ws.dc_node, facts.display)} (version {head.dc_version or 'unknown'}) -"
-    mixed = " MIXED-VERSION" if head.mixed else ""
-    quorum = "with" if head.quorum else "WITHOUT"
+    dc = f"{node_title(ws.dc_node, facts.display)} (version {ws.options.get('dc-version') or 'unknown'}) -"
+    mixed = " MIXED-VERSION" if has_mixed_versions(facts) else ""
+    quorum = "with" if ws.quorate else "WITHOUT"
     spans = [("bold", "Current DC: "), ("", dc)]
     if mixed:
         spans += [("warning", mixed)]
-    spans += [("", " partition"), ("" if head.quorum else "warning", f" {quorum}"), ("", " quorum")]
+    spans += [("", " partition"), ("" if ws.quorate else "warning", f" {quorum}"), ("", " quorum")]
     out.item(f"Current DC: {dc}{mixed} partition {quorum} quorum", spans=spans)
 
 

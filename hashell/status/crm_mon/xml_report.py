@@ -12,7 +12,7 @@ from hashell.model.values.scalars import integer
 from hashell.stack.pengine import failcount, health_class
 from hashell.status.crm_mon.fencing import add_fencing
 from hashell.status.crm_mon.sections import bans, histories
-from hashell.status.crm_mon.summary import build_summary_fields
+from hashell.status.crm_mon.summary import has_mixed_versions, read_stack
 from hashell.status.crm_mon.xml_resources import add_primitive, add_resources, bool_text
 from hashell.status.listing.failures import format_ctime, iso_time, nodes_with_state, shown_failures
 from hashell.status.listing.node_attributes import expected_value, shown_attributes
@@ -74,29 +74,30 @@ def _add_summary(facts: Facts, root: etree._Element) -> None:
 
 
 def _add_head(facts: Facts, summary: etree._Element) -> None:
-    ws, head = facts.ws, build_summary_fields(facts)
-    stack = etree.SubElement(summary, "stack", type=head.stack)
-    if head.daemons:
-        stack.set("pacemakerd-state", head.daemons)
-    if head.dc:
+    ws = facts.ws
+    stack = etree.SubElement(summary, "stack", type=read_stack(facts))
+    if facts.daemons:
+        stack.set("pacemakerd-state", facts.daemons)
+    if ws.dc_node is not None:
         etree.SubElement(
             summary,
             "current_dc",
             {
                 "present": "true",
-                "version": head.dc_version,
-                "name": head.dc,
-                "id": head.dc_id,
-                "with_quorum": bool_text(head.quorum),
-                "mixed_version": bool_text(head.mixed),
+                "version": ws.options.get("dc-version") or "",
+                "name": ws.dc_node.name,
+                "id": ws.dc_node.id,
+                "with_quorum": bool_text(ws.quorate),
+                "mixed_version": bool_text(has_mixed_versions(facts)),
             },
         )
     else:
         etree.SubElement(summary, "current_dc", present="false")
-    updated = etree.SubElement(summary, "last_update", time=head.updated)
+    updated = etree.SubElement(summary, "last_update", time=format_ctime(ws, facts.now))
     if facts.host:
         updated.set("origin", facts.host)
-    etree.SubElement(summary, "last_change", time=head.changed, user=head.user, client=head.client, origin=head.origin)
+    author = {name: facts.cib.get(f"update-{name}", "") for name in ("user", "client", "origin")}
+    etree.SubElement(summary, "last_change", {"time": facts.cib.get("cib-last-written", ""), **author})
     etree.SubElement(summary, "nodes_configured", number=str(len(ws.nodes)))
     etree.SubElement(
         summary,

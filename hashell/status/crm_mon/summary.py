@@ -75,47 +75,34 @@ def _write_field(out: Outline, name: str, *value: str, gap: str = " ") -> None:
     out.item(f"{name}:{gap}{''.join(value)}", spans=[("bold", f"{name}: "), *(("", piece) for piece in value)])
 
 
+def _write_spans(out: Outline, spans: list[tuple[str, str]]) -> None:
+    """Write an item that consists of (HTML class, text) pieces."""
+    out.item("".join(text for _, text in spans), spans=spans)
+
+
 def _write_dc(facts: Facts, out: Outline) -> None:
     ws = facts.ws
     if ws.dc_node is None:
-        out.item("Current DC: NONE", spans=[("bold", "Current DC: "), ("warning", "NONE")])
+        _write_spans(out, [("bold", "Current DC: "), ("warning", "NONE")])
         return
     dc = f"{node_title(ws.dc_node, facts.display)} (version {ws.options.get('dc-version') or 'unknown'}) -"
-    mixed = " MIXED-VERSION" if has_mixed_versions(facts) else ""
-    quorum = "with" if ws.quorate else "WITHOUT"
-    spans = [("bold", "Current DC: "), ("", dc)]
-    if mixed:
-        spans += [("warning", mixed)]
-    spans += [("", " partition"), ("" if ws.quorate else "warning", f" {quorum}"), ("", " quorum")]
-    out.item(f"Current DC: {dc}{mixed} partition {quorum} quorum", spans=spans)
+    mixed = [("warning", " MIXED-VERSION")] if has_mixed_versions(facts) else []
+    quorum = ("", " with") if ws.quorate else ("warning", " WITHOUT")
+    _write_spans(out, [("bold", "Current DC: "), ("", dc), *mixed, ("", " partition"), quorum, ("", " quorum")])
 
 
 def _write_counts(facts: Facts, out: Outline) -> None:
     ws = facts.ws
     count = len(ws.nodes)
-    text = f"{count} node{'s' * (count != 1)} configured"
-    out.item(text, spans=[("", text)])
+    _write_spans(out, [("", f"{count} node{'s' * (count != 1)} configured")])
     text = f"{ws.ninstances} resource instance{'s' * (ws.ninstances != 1)} configured"
-    spans: list[tuple[str, str]] = [("", text)]
+    disabled = [("", f"{text} ({ws.disabled_resources} "), ("bold", "DISABLED")]
+    reason = ("", " from further action due to failure)")
     if ws.disabled_resources and ws.blocked_resources:
-        spans = [
-            ("", f"{text} ({ws.disabled_resources} "),
-            ("bold", "DISABLED"),
-            ("", f", {ws.blocked_resources} "),
-            ("warning", "BLOCKED"),
-            ("", " from further action due to failure)"),
-        ]
-        more = f" ({ws.disabled_resources} DISABLED, {ws.blocked_resources} BLOCKED from further action due to failure)"
+        _write_spans(out, [*disabled, ("", f", {ws.blocked_resources} "), ("warning", "BLOCKED"), reason])
     elif ws.disabled_resources:
-        spans = [("", f"{text} ({ws.disabled_resources} "), ("bold", "DISABLED"), ("", ")")]
-        more = f" ({ws.disabled_resources} DISABLED)"
+        _write_spans(out, [*disabled, ("", ")")])
     elif ws.blocked_resources:
-        spans = [
-            ("", f"{text} ({ws.blocked_resources} "),
-            ("bold", "BLOCKED"),
-            ("", " from further action due to failure)"),
-        ]
-        more = f" ({ws.blocked_resources} BLOCKED from further action due to failure)"
+        _write_spans(out, [("", f"{text} ({ws.blocked_resources} "), ("bold", "BLOCKED"), reason])
     else:
-        more = ""
-    out.item(text + more, spans=spans)
+        _write_spans(out, [("", text)])

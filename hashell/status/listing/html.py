@@ -27,11 +27,11 @@ class HtmlOutline(Outline):
 
     is_page = True
 
-    def __init__(self, title: str = "Cluster Status") -> None:
+    def __init__(self) -> None:
         super().__init__()
         self.root = etree.Element("html", lang="en")
         head = etree.SubElement(self.root, "head")
-        etree.SubElement(head, "title").text = title
+        etree.SubElement(head, "title").text = "Cluster Status"
         etree.SubElement(head, "meta", charset="utf-8")
         etree.SubElement(head, "style").text = _STYLE
         self.body = etree.SubElement(self.root, "body")
@@ -60,14 +60,14 @@ class HtmlOutline(Outline):
     def end(self) -> None:
         self._lists.pop()
 
-    def begin_optional_list(self, heading: str, blank: bool = False, html: str | None = None) -> int:
-        self.begin(heading, html)
+    def begin_optional_list(self, heading: str, blank: bool = False) -> int:
+        self.begin(heading)
         return 0
 
-    def end_optional_list(self, start: int) -> bool:
+    def end_optional_list(self, start: int) -> None:
         items = self._lists.pop()
         if len(items):
-            return True
+            return
         heading = items.getprevious()
         place = items.getparent()
         assert heading is not None and place is not None
@@ -77,7 +77,6 @@ class HtmlOutline(Outline):
             above = place.getparent()
             assert above is not None
             above.remove(place)
-        return False
 
     def count(self) -> int:
         return len(self._lists[-1]) if self._lists else len(self.body)
@@ -97,12 +96,6 @@ class HtmlOutline(Outline):
 
     def blank(self) -> None:
         pass
-
-    def text(self, text: str) -> None:
-        self.item(text)
-
-    def info(self, text: str) -> None:
-        self.item(text)
 
     def __str__(self) -> str:
         page: str = etree.tostring(self.root, method="html", pretty_print=True, encoding="unicode")

@@ -32,7 +32,7 @@ class Outline:
             self.item(heading)
         self._depth += 1
 
-    def begin_optional_list(self, heading: str, blank: bool = False, html: str | None = None) -> int:
+    def begin_optional_list(self, heading: str, blank: bool = False) -> int:
         """Start a nested list that is omitted from the output if it stays empty.
 
         Return its position, which must be passed to the method that closes it.
@@ -44,13 +44,11 @@ class Outline:
         self._bodies.append(len(self.lines))
         return start
 
-    def end_optional_list(self, start: int) -> bool:
-        """Close an optional nested list, removing it from the output if it is empty. Return whether it was kept."""
+    def end_optional_list(self, start: int) -> None:
+        """Close an optional nested list, removing it from the output if it is empty."""
         self.end()
-        if len(self.lines) > self._bodies.pop():
-            return True
-        del self.lines[start:]
-        return False
+        if len(self.lines) == self._bodies.pop():
+            del self.lines[start:]
 
     def begin_in_item(self, heading: str) -> None:
         """Start a sublist with the given heading under the latest entry of the status listing."""

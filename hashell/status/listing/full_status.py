@@ -15,26 +15,17 @@ if TYPE_CHECKING:
     from hashell.status.listing.outline import Outline
 
 
-def write_status(
-    ws: WorkingSet,
-    out: Outline,
-    heading: str,
-    *,
-    pending: bool = False,
-    attributes: bool = False,
-    failures: bool = False,
-) -> None:
+def write_status(ws: WorkingSet, out: Outline, heading: str, display: Display) -> None:
     """Write the node and resource lists under `heading`, optionally with node attributes and failures."""
     out.begin(heading)
-    display = Display(pending=pending)
     if write_nodes(ws, out, display):
         out.blank()
     out.begin("Full List of Resources")
     write_resources(ws, out, display)
     out.end()
-    if attributes:
+    if display.attributes:
         write_attributes(ws, out, display)
-    if failures:
+    if display.failcounts:
         write_failcounts(ws, out, display)
         if shown_failures(ws):
             out.blank()

@@ -15,6 +15,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.scalars import integer_of, scan_integer
 from hashell.stack.pengine import Schedule, collector_paused, new_working_set, run, unpack_cluster, upgrade
+from hashell.status.listing.display import Display
 from hashell.status.listing.full_status import write_status
 from hashell.status.listing.outline import Outline
 from hashell.status.simulation.injections import Injections
@@ -243,8 +244,9 @@ class Simulation:
         self.write(str(out))
 
     def _write_status(self, ws: WorkingSet, out: Outline, heading: str, pending: bool) -> None:
-        attributes, failures = self.request.show_attributes, self.request.show_failures
-        write_status(ws, out, heading, pending=pending, attributes=attributes, failures=failures)
+        request = self.request
+        display = Display(pending=pending, attributes=request.show_attributes, failcounts=request.show_failures)
+        write_status(ws, out, heading, display)
 
 
 def _score_heading(request: Request) -> str:

@@ -8,6 +8,7 @@ from hashell.model.result_codes import describe_exit_code
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
+from hashell.status.listing.display import Display
 from hashell.status.listing.full_status import write_status
 from hashell.status.listing.outline import Outline
 
@@ -44,7 +45,7 @@ def shown(resources: str, *states: str, pending: bool = False, nodes: int = 3) -
     ws = new_working_set(cib, now=from_epoch(1_700_000_000))
     unpack_cluster(ws)
     out = Outline()
-    write_status(ws, out, "Status", pending=pending)
+    write_status(ws, out, "Status", Display(pending=pending))
     return out.lines
 
 

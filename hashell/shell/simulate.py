@@ -256,7 +256,7 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
 def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
     from hashell.model.values.dates import parse_date
     from hashell.model.values.misreadings import check_date
-    from hashell.status.simulation.injections import Injections, parse_failure, parse_injection
+    from hashell.status.simulation.injections import Injections, parse_injection
     from hashell.status.simulation.simulator import Request
 
     date = None
@@ -275,7 +275,7 @@ def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
             raise _fail("--op-inject", f"invalid operation result '{text}'", form)
         injected.append(injection)
     for text in options.op_fail:
-        failure = parse_failure(text)
+        failure = parse_injection(text)
         if failure is None:
             raise _fail("--op-fail", f"invalid operation result '{text}'", form)
         failures.append(failure)

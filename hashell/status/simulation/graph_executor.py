@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from hashell.stack.pengine import WorkingSet
     from hashell.status.listing.outline import Outline
-    from hashell.status.simulation.injections import FailSpec
+    from hashell.status.simulation.injections import Injection
 
 _INFINITY = 1000000
 
@@ -39,7 +39,7 @@ class Executor:
     """Simulates a transition graph by repeatedly executing the actions whose prerequisites are complete."""
 
     def __init__(
-        self, ws: WorkingSet, graph: _Element, recorder: Recorder, out: Outline, failures: Sequence[FailSpec] = ()
+        self, ws: WorkingSet, graph: _Element, recorder: Recorder, out: Outline, failures: Sequence[Injection] = ()
     ) -> None:
         self.ws = ws
         self.recorder = recorder
@@ -141,14 +141,14 @@ class Executor:
         self.recorder.record(resource, node, done, target_rc=target_rc, only=only)
         return failure is None
 
-    def _failure(self, primitive: _Element, name: str, operation: str, interval: str, node: str) -> FailSpec | None:
+    def _failure(self, primitive: _Element, name: str, operation: str, interval: str, node: str) -> Injection | None:
         names = (name, primitive.get("id"), primitive.get("long-id"))
         keys = {f"{each}_{operation}_{interval}" for each in names if each}
         matching = (f for f in self.failures if f.node.lower() == node.lower() and f.operation in keys)
         return next(matching, None)
 
     def _simulate_failure(
-        self, failure: FailSpec, action: _Element, name: str, operation: str, interval: str, node: str
+        self, failure: Injection, action: _Element, name: str, operation: str, interval: str, node: str
     ) -> None:
         """Update fail counts for a simulated failure and abort the transition, so that only top-priority actions still
         run.

@@ -14,21 +14,13 @@ _SPEC = re.compile(
 
 @dataclass(frozen=True)
 class Injection:
-    """A fake operation result that is added to the CIB's resource history before a simulation."""
+    """A fake operation result: added to the CIB's history before a simulation, or returned by an action during it."""
 
     text: str
+    operation: str  #: <rsc>_<op>_<interval>
     rsc: str
     task: str
     interval: str
-    node: str
-    rc: int
-
-
-@dataclass(frozen=True)
-class FailSpec:
-    """An operation that fails during the simulation, specified as `<rsc>_<op>_<interval>@<node>=<rc>`."""
-
-    operation: str  #: <rsc>_<op>_<interval>
     node: str
     rc: int
 
@@ -38,13 +30,8 @@ def parse_injection(text: str) -> Injection | None:
     match = _SPEC.fullmatch(text)
     if match is None:
         return None
-    return Injection(text, match["rsc"], match["task"], match["interval"], match["node"], int(match["rc"]))
-
-
-def parse_failure(text: str) -> FailSpec | None:
-    """Parse `<rsc>_<op>_<interval ms>@<node>=<rc>` as a simulated failure, or return None if it is malformed."""
-    match = _SPEC.fullmatch(text)
-    return FailSpec(match["operation"], match["node"], int(match["rc"])) if match is not None else None
+    operation, rsc, task, interval, node, rc = match.groups()
+    return Injection(text, operation, rsc, task, interval, node, int(rc))
 
 
 @dataclass

@@ -18,14 +18,13 @@ from hashell.stack.pengine import Schedule, collector_paused, new_working_set, r
 from hashell.status.listing.display import Display
 from hashell.status.listing.full_status import write_status
 from hashell.status.listing.outline import Outline
-from hashell.status.simulation.injections import Injections
+from hashell.status.simulation.injections import Injection, Injections
 from hashell.status.simulation.summary import write_summary
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine import WorkingSet
-    from hashell.status.simulation.injections import FailSpec
 
 
 @dataclass
@@ -43,7 +42,7 @@ class Request:
     date: DateTime | None = None
     date_text: str = ""
     injections: Injections = field(default_factory=Injections)
-    failures: Sequence[FailSpec] = ()
+    failures: Sequence[Injection] = ()
     silent: Collection[str] | None = None  # lost nodes whose leases have expired; None uses the CIB as is
     keep: bool = True  # preserve the CIB for the caller instead of letting the scheduler modify it
 

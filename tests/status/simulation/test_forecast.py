@@ -12,7 +12,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.model.text.typed_json import from_json
 from hashell.stack.launcher import python_command
 from hashell.status.simulation.forecast import Forecast, forecast_of, node_loss_table
-from hashell.status.simulation.injections import FailSpec
+from hashell.status.simulation.injections import parse_injection
 from hashell.status.simulation.recorder import as_if_up
 from hashell.status.simulation.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
@@ -123,7 +123,7 @@ def test_steps_follow_the_start_order() -> None:
 def test_failed_start_is_retried_after_a_parameter_change() -> None:
     cib, _ = as_if_up(drawing("paris"))
     for _ in range(3):
-        request = Request(schedule=True, execute=True, failures=[FailSpec("web_start_0", "paris", 1)])
+        request = Request(schedule=True, execute=True, failures=[parse_injection("web_start_0@paris=1")])
         simulation = Simulation(cib, request, host_now(), [].append)
         simulation.status()
         simulation.decide()

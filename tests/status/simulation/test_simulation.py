@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.values.dates import from_epoch
-from hashell.status.simulation.injections import Injections, parse_failure, parse_injection
+from hashell.status.simulation.injections import Injections, parse_injection
 from hashell.status.simulation.simulator import Request, Simulation
 from tests.conformance.test_lease_cases import after_fencing
 
@@ -88,7 +88,7 @@ def test_idle_cluster_starts_all_resources() -> None:
 
 
 def test_a_failing_operation_ends_the_transition_and_is_recorded() -> None:
-    failure = parse_failure("db_start_0@n1=1")
+    failure = parse_injection("db_start_0@n1=1")
     assert failure is not None
     text, cib = simulate(Request(schedule=True, execute=True, failures=[failure]))
     assert "Pretending action" in text
@@ -122,7 +122,7 @@ def test_operation_specifications_are_parsed_or_refused() -> None:
     assert injection is not None
     assert (injection.rsc, injection.task, injection.interval, injection.rc) == ("my_vm:0", "migrate_to", "0", 1)
     assert parse_injection("nonsense") is None
-    assert parse_failure("a_start_0@n1") is None
+    assert parse_injection("a_start_0@n1") is None
 
 
 def test_maintenance_is_announced() -> None:

@@ -7,7 +7,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.model.operation.history import was_active
-from hashell.status.simulation.simulator import Request, Simulation
+from hashell.status.simulation.simulator import simulate_transition
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
@@ -21,13 +21,8 @@ def cib_after_transition(cib: _Element, now: DateTime | None = None) -> _Element
 
     `now` is the effective date, by default the current time. Raises HashellError if the scheduler rejects the CIB.
     """
-    simulation = Simulation(
-        deepcopy(cib), Request(schedule=True, execute=True, quiet=True), now or host_now(), lambda text: None
-    )
-    simulation.status()
-    simulation.decide()
+    simulation = simulate_transition(deepcopy(cib), now or host_now())
     deleted = {leaf.id for top in simulation.model.resources for leaf in top.leaves() if leaf.removed and leaf.managed}
-    simulation.execute()
     _erase_deleted_history(simulation.cib, deleted)
     return simulation.cib
 

@@ -248,6 +248,15 @@ class Simulation:
         write_status(ws, out, heading, display)
 
 
+def simulate_transition(cib: _Element, now: DateTime, silent: Collection[str] | None = None) -> Simulation:
+    """Apply the next transition to `cib` without output. Raises HashellError if the scheduler rejects the CIB."""
+    simulation = Simulation(cib, Request(schedule=True, execute=True, quiet=True, silent=silent), now, lambda _: None)
+    simulation.status()
+    simulation.decide()
+    simulation.execute()
+    return simulation
+
+
 def _score_heading(request: Request) -> str:
     if request.show_scores and request.show_utilization:
         return "Assignment Scores and Utilization Information"

@@ -14,7 +14,7 @@ from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.failover_summary import takeovers
 from hashell.status.simulation.fault_tolerance import PROMOTED, FaultSimulator, Loss, Outcome, current_or_planned_node
 from hashell.status.simulation.impact import describe_no_effects, effects, format_name_list
-from hashell.status.simulation.simulator import Request, Simulation
+from hashell.status.simulation.simulator import simulate_transition
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
@@ -71,10 +71,7 @@ def _simulate(
         said = effects(present, lost, silent=ids, whole=True)
     said += _describe_down(survival, outcome)
     said = said or describe_no_effects(present)
-    simulation = Simulation(lost, Request(schedule=True, execute=True, silent=silent), now, lambda text: None)
-    simulation.status()
-    simulation.decide()
-    simulation.execute()
+    simulation = simulate_transition(lost, now, silent)
     if lease is not None and outcome.quorum:
         said += _takeovers(survival, outcome, lease.under(cib))
     return WhatIfResult(loss.text(), tuple(said), snapshot_of(simulation.cib, title=f"after the {loss.text()}"))

@@ -16,7 +16,7 @@ from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.history.history_files import PeInput, read_input
 from hashell.status.live.event_detection import events_between
-from hashell.status.simulation.simulator import Request, Simulation
+from hashell.status.simulation.simulator import simulate_transition
 from hashell.status.time_formats import host_now
 
 # Maximum seconds between an event and the transition that it triggers.
@@ -52,16 +52,10 @@ def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
 
 def outcome_of(cib: etree._Element) -> etree._Element:
     """Return the CIB after simulating its transition, or the original if the simulation fails."""
-    simulation = Simulation(
-        deepcopy(cib), Request(schedule=True, execute=True, quiet=True), host_now(), lambda text: None
-    )
     try:
-        simulation.status()
-        simulation.decide()
-        simulation.execute()
+        return simulate_transition(deepcopy(cib), host_now()).cib
     except HashellError:
         return cib
-    return simulation.cib
 
 
 def compare_states(old: State, new: State) -> list[str]:

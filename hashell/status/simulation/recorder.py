@@ -72,10 +72,6 @@ class Recorder:
         self.now_s = now_s
         self.new_nodes = new_nodes
 
-    def status(self) -> _Element:
-        status = self.cib.find("status")
-        return status if status is not None else etree.SubElement(self.cib, "status")
-
     def node_state(self, name: str, id: str | None = None) -> _Element:
         """Find or create a node's `node_state` element. `id` defaults to that of its `<node>` entry, or to its name."""
         node = next((n for n in self.cib.iterfind("configuration/nodes/node") if n.get("uname") == name), None)
@@ -84,12 +80,13 @@ class Recorder:
             node = etree.SubElement(nodes, "node", id=name, uname=name)
         if id is None:
             id = (node.get("id") if node is not None else None) or name
-        states = list(self.status().iterchildren("node_state"))
+        status = _ensure_child(self.cib, "status")
+        states = list(status.iterchildren("node_state"))
         state = next((s for s in states if (s.get("uname") or "").lower() == name.lower()), None)
         if state is None:
             state = next((s for s in states if s.get("id") == id), None)
         if state is None:
-            state = etree.SubElement(self.status(), "node_state", id=id)
+            state = etree.SubElement(status, "node_state", id=id)
         state.set("uname", name)
         return state
 
@@ -100,7 +97,7 @@ class Recorder:
     def set_down(self, name: str) -> None:
         """Mark the node as cleanly shut down and erase its history."""
         state = self._set_state(name, "false", "offline", "down", "down")
-        _drop_history(state)
+        etree.strip_elements(state, "lrm", "transient_attributes")
 
     def set_failed(self, name: str) -> None:
         """Mark the node as lost. For a remote node, fail its connection instead."""
@@ -140,12 +137,7 @@ class Recorder:
         Return the element and a flag. The flag is False if the node has several such elements with the same id.
         """
         state = self.node_state(node, node_id)
-        lrm = state.find("lrm")
-        if lrm is None:
-            lrm = etree.SubElement(state, "lrm", id=state.get("id") or node)
-        resources = lrm.find("lrm_resources")
-        if resources is None:
-            resources = etree.SubElement(lrm, "lrm_resources")
+        resources = _ensure_child(_ensure_child(state, "lrm", id=state.get("id") or node), "lrm_resources")
         config_name = config_name or primitive.get("id") or name
         for wanted in (name, config_name):
             found = [element for element in resources.iterchildren("lrm_resource") if element.get("id") == wanted]
@@ -202,13 +194,7 @@ class Recorder:
     def _block(self, node: str) -> _Element:
         state = self.node_state(node)
         id = state.get("id") or node
-        transient = state.find("transient_attributes")
-        if transient is None:
-            transient = etree.SubElement(state, "transient_attributes", id=id)
-        block = transient.find("instance_attributes")
-        if block is None:
-            block = etree.SubElement(transient, "instance_attributes", id=id)
-        return block
+        return _ensure_child(_ensure_child(state, "transient_attributes", id=id), "instance_attributes", id=id)
 
     def _transient(self, node: str) -> dict[str, _Element]:
         return {pair.get("name") or "": pair for pair in self._block(node).iterchildren("nvpair")}
@@ -228,7 +214,7 @@ def _pair_id(text: str) -> str:
     return clean if clean[:1].isalpha() or clean[:1] == "_" else f"_{clean[1:]}"
 
 
-def _drop_history(state: _Element) -> None:
-    for tag in ("lrm", "transient_attributes"):
-        for element in list(state.iterchildren(tag)):
-            state.remove(element)
+def _ensure_child(parent: _Element, tag: str, **attributes: str) -> _Element:
+    """Return the first child with this tag. A missing one is created with `attributes`."""
+    child = parent.find(tag)
+    return child if child is not None else etree.SubElement(parent, tag, attributes)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from hashell.model.cib.document import attributes
+
 if TYPE_CHECKING:
     from lxml import etree
 
@@ -33,7 +35,7 @@ def report_json(element: etree._Element) -> dict[str, Any]:
 
     Numeric and boolean attributes become JSON numbers and booleans. Free-text attributes remain strings.
     """
-    out: dict[str, Any] = {name: _value(name, value) for name, value in map(_plain, element.attrib.items())}
+    out: dict[str, Any] = {name: _value(name, value) for name, value in attributes(element).items()}
     for child in element:
         tag = str(child.tag)
         if tag in _LISTS and element.tag == "pacemaker-result":
@@ -45,10 +47,6 @@ def report_json(element: etree._Element) -> dict[str, Any]:
         else:
             out.setdefault(f"{tag}s", []).append(report_json(child))
     return out
-
-
-def _plain(pair: tuple[Any, Any]) -> tuple[str, str]:
-    return str(pair[0]), str(pair[1])
 
 
 def _value(name: str, value: str) -> str | int | bool:

@@ -89,19 +89,16 @@ def fencing_of(root: etree._Element) -> tuple[FencingEvent, ...]:
 
 
 def _event(element: etree._Element) -> FencingEvent:
-    def word(name: str) -> str:
-        return element.get(name) or ""
-
-    when, micro = _moment(word("completed"))
+    when, micro = _moment(element.get("completed", ""))
     return FencingEvent(
-        target=word("target"),
-        action=word("action"),
-        state=word("status"),
-        delegate=word("delegate"),
-        origin=word("origin"),
-        client=word("client"),
+        target=element.get("target", ""),
+        action=element.get("action", ""),
+        state=element.get("status", ""),
+        delegate=element.get("delegate", ""),
+        origin=element.get("origin", ""),
+        client=element.get("client", ""),
         when=when,
-        reason=word("exit-reason"),
+        reason=element.get("exit-reason", ""),
         microseconds=micro,
     )
 

@@ -17,6 +17,7 @@ from lxml import etree
 from hashell.client.cluster import Cluster
 from hashell.client.sources import FileSource, LiveSource, Source, find_present
 from hashell.lightclass import replace
+from hashell.model.cib.document import attributes
 from hashell.model.cib.version import CibVersion
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
@@ -156,7 +157,7 @@ def _reduce_cib(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._
 
     The status of a few changed resources can then be recomputed without processing the whole CIB.
     """
-    root = etree.Element("cib", _attributes(cib))
+    root = etree.Element("cib", attributes(cib))
     configuration = etree.SubElement(root, "configuration")
     for section in cib.iterfind("configuration/*"):
         if section.tag not in ("resources", "constraints", "fencing-topology", "acls", "alerts", "tags"):
@@ -169,20 +170,16 @@ def _reduce_cib(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._
     names = {p.get("id") for top in tops.values() for p in top.iter("primitive")}
     status = etree.SubElement(root, "status")
     for state in cib.iterfind("status/node_state"):
-        copy = etree.SubElement(status, "node_state", _attributes(state))
+        copy = etree.SubElement(status, "node_state", attributes(state))
         for child in state:
             if child.tag != "lrm":
                 copy.append(deepcopy(child))
                 continue
-            place = etree.SubElement(etree.SubElement(copy, "lrm", _attributes(child)), "lrm_resources")
+            place = etree.SubElement(etree.SubElement(copy, "lrm", attributes(child)), "lrm_resources")
             for lrm in child.iterfind("lrm_resources/lrm_resource"):
                 if (lrm.get("id") or "").partition(":")[0] in names:
                     place.append(deepcopy(lrm))
     return root
-
-
-def _attributes(element: etree._Element) -> dict[str, str]:
-    return {str(key): str(value) for key, value in element.attrib.items()}
 
 
 def _merge_boards(old: Board, part: Board, tops: list[str]) -> Board | None:

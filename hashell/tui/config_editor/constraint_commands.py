@@ -21,7 +21,6 @@ from hashell.model.diagnostics import HashellError
 from hashell.tui.config_editor.add_dialog import AddDialog, agents_of
 from hashell.tui.config_editor.constraint_editor import ConstraintEditor
 from hashell.tui.config_editor.fencing_page import FencingPage
-from hashell.tui.config_editor.form_builder import build_form
 from hashell.tui.config_editor.form_view import FormView
 from hashell.tui.config_editor.layout import StudioBase
 from hashell.tui.config_editor.object_editor import Editor
@@ -67,7 +66,7 @@ class ConstraintCommands(StudioBase):
 
     async def open_rule(self, name: str) -> bool:
         """Open a constraint for editing as a fill-in-the-blanks sentence. Return False if it is too complex."""
-        rule = await build_form(self.desk, lambda config, _: load_sentence(config, name))
+        rule = await self.desk.build_form(lambda config, _: load_sentence(config, name))
         if rule is None:
             return False
         await self.open_editor(ConstraintEditor(rule), name, name)
@@ -79,7 +78,7 @@ class ConstraintCommands(StudioBase):
             return
         entry = self.outline.entry
         about = entry.id if entry is not None and entry.section == SERVICES else ""
-        rule = await build_form(self.desk, lambda config, _: new_sentence(config, about))
+        rule = await self.desk.build_form(lambda config, _: new_sentence(config, about))
         await self.open_editor(ConstraintEditor(rule), "", "a new rule")
 
     async def action_group(self) -> None:
@@ -133,7 +132,7 @@ class ConstraintCommands(StudioBase):
         Adding the resource at the end avoids restarting the existing members.
         """
         try:
-            form = await build_form(self.desk, lambda config, agents: form_of(config, agents, group))
+            form = await self.desk.build_form(lambda config, agents: form_of(config, agents, group))
         except HashellError as error:
             self.show_error(error)
         else:

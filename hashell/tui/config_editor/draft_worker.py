@@ -14,9 +14,11 @@ from typing import TypeVar
 
 from lxml import etree
 
+from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.connection import Connection
 from hashell.client.user_identity import describe_user
 from hashell.grammar.configuration import Configuration
+from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.status.dashboard.board_builder import build_board
@@ -98,6 +100,17 @@ class DraftWorker:
         if self._lasting and self.picture is not before and not self._closed:
             self._pool.submit(self._autosave)  # save in the background
         return result
+
+    async def build_form(self, make: Callable[[Configuration, ClusterAgents], T]) -> T:
+        """Build an editor form by calling `make` on the user's uncommitted configuration. Raises HashellError.
+
+        The form sees a snapshot, so later edits do not affect it. Building it may run an agent to get its metadata.
+        """
+
+        def work(draft: Draft) -> T:
+            return make(Configuration(draft.config.root, draft.agents, CrmParser()), draft.agents)
+
+        return await self.do(work)
 
     async def break_off(self) -> None:
         """Interrupt a draft operation that is waiting for a node's reply, so that it fails as if disconnected."""

@@ -19,7 +19,6 @@ from hashell.tui.config_editor.conflict_dialog import ConflictDialog
 from hashell.tui.config_editor.constraint_commands import ConstraintCommands
 from hashell.tui.config_editor.draft_worker import DraftWorker
 from hashell.tui.config_editor.file_dialog import FileDialog, saved_message
-from hashell.tui.config_editor.form_builder import build_form
 from hashell.tui.config_editor.form_view import FormView
 from hashell.tui.config_editor.key_bindings import COMMANDS, MISTYPED
 from hashell.tui.config_editor.layout import FOLLOW_SECONDS
@@ -147,7 +146,7 @@ class Studio(ConstraintCommands):
         if entry.section == RULES and await self.open_rule(entry.id):
             return
         try:
-            form = await build_form(self.desk, lambda config, agents: form_of(config, agents, entry.id))
+            form = await self.desk.build_form(lambda config, agents: form_of(config, agents, entry.id))
         except HashellError:
             await self.action_text()
         else:
@@ -178,7 +177,7 @@ class Studio(ConstraintCommands):
             await self.open_editor(TextView("", self.knowledge, self.words), "", "new")
             return
         try:
-            form = await build_form(self.desk, lambda config, agents: new_form(config, agents, what))
+            form = await self.desk.build_form(lambda config, agents: new_form(config, agents, what))
         except HashellError as error:
             self.show_error(error)
         else:

@@ -18,14 +18,8 @@ from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.history.history_files import Records
-from hashell.status.why.detail_report import (
-    DetailReport,
-    build_element_details,
-    build_fencing_details,
-    build_node_details,
-    build_resource_details,
-)
-from hashell.tui.table_rows.details import fencing_event_for_row
+from hashell.status.why.detail_report import DetailReport, build_resource_details
+from hashell.tui.table_rows.details import explain_non_resource, is_all_nodes_row, is_resource_row
 from hashell.tui.widgets.grid import Row
 from hashell.tui.widgets.wrapped_text import render_lines
 
@@ -86,7 +80,7 @@ class DetailRequest:
     @property
     def selects_all_nodes(self) -> bool:
         """Whether the cursor is on the table row that shows all nodes' states, without selecting any one node."""
-        return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
+        return is_all_nodes_row(self.row, self.node) and not self.whole
 
     def answer(self) -> list[str]:
         """Return the lines that the monitor's detail pane shows for the selected table row. This may be slow."""
@@ -106,18 +100,9 @@ class DetailRequest:
         # Parsing a large log takes seconds and hundreds of megabytes each time it grows, so logs are read only on
         # Enter.
         decisions = self.records and self.records.without_logs()
-        if self.tab == "fencing" and (event := fencing_event_for_row(shot, row)) is not None:
-            return build_fencing_details(event, decisions)
-        if row.kind == "node" and (self.node or row.subject):
-            return build_node_details(shot, self.node or row.subject, records=decisions)
-        if row.kind == "constraint":
-            return build_element_details(shot, row.subject)
-        known = any(r.id.partition(":")[0] == row.subject.partition(":")[0] for r in shot.board.resources)
-        return (
-            build_resource_details(shot, row.subject, self.node)
-            if row.kind in ("resource", "failure") and known
-            else None
-        )
+        if is_resource_row(shot, row):
+            return build_resource_details(shot, row.subject, self.node)
+        return explain_non_resource(shot, row, self.node, self.tab, decisions)
 
 
 def _scheduler_fingerprint(shot: Snapshot) -> tuple[object, ...]:

@@ -5,14 +5,15 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Sequence
 
-from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.snapshot import Snapshot
+from hashell.status.history.history_files import Records
 from hashell.status.history.replay import Replay
 from hashell.status.why.detail_report import (
     DetailReport,
+    LogReader,
     build_element_details,
     build_event_details,
     build_fencing_details,
@@ -56,14 +57,9 @@ def explain_row(
         story.add("Nodes", [f"{one.name} is {one.state}" for one in shot.board.nodes])
         story.add("Log", logs(("quorum", "DC", "member"), row.when))
         return story
-    if tab == "fencing" and (event := fencing_event_for_row(shot, row)) is not None:
-        return build_fencing_details(event, records, logs)
-    if row.kind == "node" and (node or row.subject):
-        return build_node_details(shot, node or row.subject, logs, records)
-    if row.kind == "constraint":
-        return build_element_details(shot, row.subject)
-    known = any(base_name(r.id) == base_name(row.subject) for r in shot.board.resources)
-    if row.kind in ("resource", "failure") and known:
+    if story := explain_non_resource(shot, row, node, tab, records, logs):
+        return story
+    if is_resource_row(shot, row):
         story = build_resource_details(shot, row.subject, node if tab == "board" else "", logs, called)
     else:
         words = (row.subject,) if row.subject else ("quorum", "DC", "member")
@@ -73,10 +69,21 @@ def explain_row(
     return story
 
 
-def fencing_event_for_row(shot: Snapshot, row: Row) -> FencingEvent | None:
-    """Return the fencing event behind a row of the Fencing tab."""
-    same = [event for event in shot.board.fencing if event.target == row.subject and event.when == int(row.when)]
-    return same[0] if same else None
+def explain_non_resource(
+    shot: Snapshot, row: Row, node: str, tab: str, records: Records | None, logs: LogReader = no_logs
+) -> DetailReport | None:
+    """Build the details of the fencing event, node or constraint behind a row, or return None for other rows."""
+    for event in shot.board.fencing if tab == "fencing" else ():
+        if event.target == row.subject and event.when == int(row.when):
+            return build_fencing_details(event, records, logs)
+    if row.kind == "node" and (node or row.subject):
+        return build_node_details(shot, node or row.subject, logs, records)
+    return build_element_details(shot, row.subject) if row.kind == "constraint" else None
+
+
+def is_resource_row(shot: Snapshot, row: Row) -> bool:
+    known = any(base_name(r.id) == base_name(row.subject) for r in shot.board.resources)
+    return row.kind in ("resource", "failure") and known
 
 
 def _texts(row: Row) -> list[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Protocol
 
 from textual.worker import get_current_worker
 
@@ -12,16 +11,6 @@ from hashell.authoring.forms.catalogue import CatalogueEntry, list_catalogue, se
 from hashell.grammar.configuration import Configuration
 from hashell.tui.draft.draft import Draft
 from hashell.tui.screens.pick_list import Item, PickList
-
-
-class InstalledAgents(Protocol):
-    """A source of the agents installed on the cluster's nodes."""
-
-    def names(self) -> list[str]:
-        """Return the agents' full names. May block while the nodes are queried."""
-
-    def are_all(self) -> bool:
-        """Return whether the list of installed agents is complete, which requires a running cluster."""
 
 
 def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
@@ -50,7 +39,7 @@ class AddDialog(PickList):
     def __init__(
         self,
         config: Configuration,
-        agents: InstalledAgents,
+        agents: ClusterAgents,
         here: Sequence[str] = (),
         *,
         only: bool = False,

@@ -254,14 +254,6 @@ class Draft:
             self._marks = now, before, differences(self.original, self.config)
         return self._marks[2]
 
-    def mark(self, name: str) -> str:
-        return self.marks().get(name, "")
-
-    @property
-    def changed(self) -> int:
-        """The number of objects that differ from the committed configuration."""
-        return len(self.marks())
-
     @property
     def pending(self) -> bool:
         return self._space.pending

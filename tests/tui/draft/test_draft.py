@@ -47,17 +47,17 @@ def test_marks_show_added_changed_and_deleted_objects(path: Path) -> None:
     draft.put("primitive ip IPaddr2 params ip=192.0.2.9 op monitor interval=10s timeout=20s", "ip")
     draft.delete("db")
     assert draft.marks() == {"new": "+", "ip": "~", "db": "-", "cli-prefer-db": "-", "db-needs": "-"}
-    assert draft.mark("web") == "", "a group is not changed by a change of a member"
-    assert draft.changed == 5 and draft.pending
+    assert "web" not in draft.marks(), "a group is not changed by a change of a member"
+    assert len(draft.marks()) == 5 and draft.pending
 
 
 def test_undone_change_can_be_redone_until_the_next_edit(path: Path) -> None:
     draft = draft_of(path)
     draft.put(NEW)
     draft.delete("db")
-    assert draft.undo() and draft.mark("db") == "" and draft.mark("new") == "+"
+    assert draft.undo() and "db" not in draft.marks() and draft.marks()["new"] == "+"
     assert draft.commands == ("configure primitive new ocf:pacemaker:Dummy op monitor interval=10s",)
-    assert draft.redo() and draft.mark("db") == "-" and not draft.redo()
+    assert draft.redo() and draft.marks()["db"] == "-" and not draft.redo()
     assert draft.undo() and draft.undo() and not draft.undo() and not draft.pending
     draft.put(NEW)
     assert not draft.redo(), "there is another future now"
@@ -80,7 +80,7 @@ def test_running_resource_cannot_be_renamed_and_is_deleted_only_by_force(path: P
         draft.delete("db")
     assert not draft.pending and draft.commands == ()
     draft.delete("db", force=True)
-    assert draft.mark("db") == "-"
+    assert draft.marks()["db"] == "-"
 
 
 def test_active_member_cannot_be_deleted(path: Path) -> None:
@@ -90,7 +90,7 @@ def test_active_member_cannot_be_deleted(path: Path) -> None:
     assert not draft.pending
     path.write_text(path.read_text().replace('in_ccm="true"', 'in_ccm="false"'))
     draft.delete("node1")
-    assert draft.mark("node1") == "-"
+    assert draft.marks()["node1"] == "-"
 
 
 def test_invalid_statement_changes_nothing(path: Path) -> None:
@@ -187,8 +187,8 @@ def test_conflict_can_be_resolved_for_either_side(path: Path, mine: bool) -> Non
     assert overlap.name == "db"
     assert [line.split()[2] for line in overlap.lines if line[0] in "-+"] == ['state="/run/2"', 'state="/run/1"']
     draft.follow(current, {"db": mine})
-    assert ("/run/1" in draft.config.show()) is mine and draft.mark("new") == "+"
-    assert draft.mark("db") == ("~" if mine else "")
+    assert ("/run/1" in draft.config.show()) is mine and draft.marks()["new"] == "+"
+    assert draft.marks().get("db", "") == ("~" if mine else "")
     draft.undo()
     assert "/run/2" in draft.config.show(), "a step back leads to theirs, and asks no more"
 

@@ -45,7 +45,6 @@ class Action(NamedTuple):
 class Comparison(NamedTuple):
     """The actions for one input. `logged` is None if the DC's log does not show that transition."""
 
-    saved: SavedInput
     logged: frozenset[Action] | None
     computed: frozenset[Action]
     fencing: tuple[NodeAction, ...]
@@ -106,11 +105,11 @@ def compare_input(timeline: Timeline, saved: SavedInput) -> Comparison:
     except HashellError:
         ws = None
     if ws is None or not ws.accepted:
-        return Comparison(saved, logged, frozenset(), ())
+        return Comparison(logged, frozenset(), ())
     fencing = tuple(action for action in node_actions(ws) if action.fences)
     computed = {Action("Fence", action.node, ()) for action in fencing}
     computed |= {_reduce(timeline, change.kind, change.id, change.details) for change in resource_changes(ws)}
-    return Comparison(saved, logged, frozenset(computed), fencing)
+    return Comparison(logged, frozenset(computed), fencing)
 
 
 def _reduce(timeline: Timeline, kind: str, subject: str, details: str) -> Action:

@@ -217,7 +217,7 @@ class FaultSimulator:
         if loss.nodes and self._board is not None:
             outcome.doubted = sorted(nodes_with_failed_devices(self._board).intersection(loss.nodes))
         compare(self._services, self._without_successors(places(ws), outcome.unfenced), outcome)
-        outcome.restarted = find_restarted(ws, loss)
+        outcome.restarted = find_restarted(ws)
         return outcome
 
     def _unfenced(self, cib: _Element) -> Collection[str]:
@@ -357,7 +357,7 @@ def compare(before: Places, after: Places, outcome: Outcome) -> None:
             outcome.moved.append((unit, ", ".join(gone), ", ".join(come)))
 
 
-def find_restarted(ws: WorkingSet, loss: Loss) -> list[str]:
+def find_restarted(ws: WorkingSet) -> list[str]:
     """Return the resources that a simulated failure causes to restart or be re-promoted on the same node."""
     kinds = ("Restart", "Recover", "Re-promote")
     found = [change.id for change in resource_changes(ws) if change.kind in kinds and "->" not in change.details]

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 CANNOT_FENCE = "Cannot fence"
 
 
-def write_summary(ws: WorkingSet, out: Outline, heading: str = "Transition Summary") -> None:
+def write_summary(ws: WorkingSet, out: Outline) -> None:
     """Write a crm_simulate-style "Transition Summary": node actions such as fencing, then resource changes."""
-    out.begin(heading)
+    out.begin("Transition Summary")
     for action in node_actions(ws):
         out.item(str(action))
     changes = resource_changes(ws)

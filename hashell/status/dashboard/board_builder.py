@@ -315,7 +315,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         running=len(node.running_rsc),
         launcher=launcher.id if launcher is not None else "",
         left=connection is not None and parse_role(connection.meta.get("target-role")) == Role.STOPPED,
-        lost=_is_lost(node),
+        lost=node.unclean and not node.online,
         vanished=node.expected_up and node_state(node) == "offline" and not working_set.fencing_enabled,
         connecting=host,
         since=since,
@@ -416,10 +416,6 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
         lacks_promoted=lacks_promoted_instance(rsc),
         ticket=next(filter(None, map(missing_ticket, leaves)), ""),
     )
-
-
-def _is_lost(node: Node) -> bool:
-    return node.unclean and not node.online
 
 
 def _role(rsc: Resource, leaves: list[Resource]) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
@@ -106,13 +105,9 @@ def _hidden_members(rsc: Resource, display: Display) -> list[str]:
     return [f"{count} member{'s' * (count != 1)} inactive"] if count else []
 
 
-def _any_part(rsc: Resource, test: Callable[[Resource], bool]) -> bool:
-    return any(test(part) for part in rsc.walk())
-
-
 def _is_irregular(instance: Resource) -> bool:
     """Return whether any part of a clone instance is orphaned, failed or unmanaged."""
-    return _any_part(instance, lambda part: part.removed or part.failed or not part.managed)
+    return any(part.removed or part.failed or not part.managed for part in instance.walk())
 
 
 def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) -> None:

@@ -115,10 +115,6 @@ class ReplaySnapshotSource:
         pass
 
 
-def _no_others(_members: Sequence[str]) -> Sequence[MonitorTarget]:
-    return ()
-
-
 @dataclass(frozen=True)
 class MonitorTarget:
     """A monitored cluster, with the means to connect to it, change it and replay its past states.
@@ -135,7 +131,7 @@ class MonitorTarget:
     operator: ClusterChangeExecutor | None
     replay: Replay | None = None
     source: Source | None = None
-    others: Callable[[Sequence[str]], Sequence[MonitorTarget]] = _no_others
+    others: Callable[[Sequence[str]], Sequence[MonitorTarget]] = lambda _members: ()
     hosts: Callable[[Sequence[str]], Sequence[str]] = lambda _members: ()
 
 

@@ -23,7 +23,6 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.history.fetcher import Progress
 from hashell.status.history.history_files import PeInput, Records, read_input, stored_records
 from hashell.status.history.live_records import LiveRecords, hosts_with_records
 from hashell.status.history.names import Names
@@ -117,13 +116,8 @@ def _fetch(piece: Records) -> tuple[Records, list[str]]:
     """Fetch logs and scheduler inputs if they are remote, and return them with an error per failed node."""
     if not isinstance(piece, LiveRecords):
         return piece, []
-    answers = piece.renew(_ignore_progress)
+    answers = piece.renew(lambda nodes: contextlib.nullcontext(lambda node, count, whole: None))
     return piece, [f"{answer.node}: {answer.problem}" for answer in answers if answer.problem]
-
-
-@contextlib.contextmanager
-def _ignore_progress(_nodes: list[str]) -> Iterator[Progress]:
-    yield lambda node, count, whole: None
 
 
 def open_timeline(kind: str, what: Sequence[str], start: float) -> TimelineLoader:

@@ -79,6 +79,7 @@ class FetchResult:
     unreadable: tuple[tuple[str, str], ...] = ()
     cut: tuple[str, ...] = ()
     user: str = ""
+    size: int = 0
     offset: float | None = None  # the node's UTC offset in seconds
 
 
@@ -164,6 +165,7 @@ class HistoryFetcher:
                 unreadable=tuple((p, r) for p, r in about["unreadable"]),
                 cut=tuple(about["cut"]),
                 user=about["user"],
+                size=stream.count,
                 offset=about["offset"],
             )
         except _ReadTimeout as silence:

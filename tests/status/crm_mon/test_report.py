@@ -6,7 +6,7 @@ from lxml import etree
 
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
-from hashell.status.crm_mon.summary import build_summary_fields
+from hashell.status.crm_mon.summary import has_mixed_versions
 from hashell.status.listing.display import Display
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 from tests.status.why.situations import failed
@@ -27,6 +27,6 @@ def test_the_cause_precedes_the_summary_except_in_crm_mon() -> None:
 def test_a_pending_node_is_not_taken_for_an_old_version() -> None:
     root = etree.XML(cib(primitive("web"), states=state(1, attrs={"#feature-set": "3.20.0"}) + state(2)))
     facts = facts_of(root, Display(), NOW)
-    assert build_summary_fields(facts).mixed
+    assert has_mixed_versions(facts)
     facts.ws.nodes[1].pending = True
-    assert not build_summary_fields(facts).mixed
+    assert not has_mixed_versions(facts)

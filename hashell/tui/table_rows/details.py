@@ -57,8 +57,8 @@ def explain_row(
         story.add("Nodes", [f"{one.name} is {one.state}" for one in shot.board.nodes])
         story.add("Log", logs(("quorum", "DC", "member"), row.when))
         return story
-    if story := explain_non_resource(shot, row, node, tab, records, logs):
-        return story
+    if found := explain_non_resource(shot, row, node, tab, records, logs):
+        return found
     if is_resource_row(shot, row):
         story = build_resource_details(shot, row.subject, node if tab == "board" else "", logs, called)
     else:

@@ -15,16 +15,16 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.scalars import integer_of, scan_integer
 from hashell.stack.pengine import Schedule, collector_paused, new_working_set, run, unpack_cluster, upgrade
+from hashell.status.listing.display import Display
 from hashell.status.listing.full_status import write_status
 from hashell.status.listing.outline import Outline
-from hashell.status.simulation.injections import Injections
+from hashell.status.simulation.injections import Injection, Injections
 from hashell.status.simulation.summary import write_summary
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine import WorkingSet
-    from hashell.status.simulation.injections import FailSpec
 
 
 @dataclass
@@ -42,7 +42,7 @@ class Request:
     date: DateTime | None = None
     date_text: str = ""
     injections: Injections = field(default_factory=Injections)
-    failures: Sequence[FailSpec] = ()
+    failures: Sequence[Injection] = ()
     silent: Collection[str] | None = None  # lost nodes whose leases have expired; None uses the CIB as is
     keep: bool = True  # preserve the CIB for the caller instead of letting the scheduler modify it
 
@@ -243,8 +243,18 @@ class Simulation:
         self.write(str(out))
 
     def _write_status(self, ws: WorkingSet, out: Outline, heading: str, pending: bool) -> None:
-        attributes, failures = self.request.show_attributes, self.request.show_failures
-        write_status(ws, out, heading, pending=pending, attributes=attributes, failures=failures)
+        request = self.request
+        display = Display(pending=pending, attributes=request.show_attributes, failcounts=request.show_failures)
+        write_status(ws, out, heading, display)
+
+
+def simulate_transition(cib: _Element, now: DateTime, silent: Collection[str] | None = None) -> Simulation:
+    """Apply the next transition to `cib` without output. Raises HashellError if the scheduler rejects the CIB."""
+    simulation = Simulation(cib, Request(schedule=True, execute=True, quiet=True, silent=silent), now, lambda _: None)
+    simulation.status()
+    simulation.decide()
+    simulation.execute()
+    return simulation
 
 
 def _score_heading(request: Request) -> str:

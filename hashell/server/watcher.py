@@ -112,7 +112,8 @@ class Watcher:
     async def _follow(self) -> None:
         cluster = await LiveCluster.open(self.source)
         try:
-            self._daemons = DaemonState()
+            self.revoked_tokens.update(read_revoked(await cluster.cib()))  # a slow daemon must not delay this
+            self._daemons, _ = await query_daemon_state(cluster)  # the CIB alone would hide some problems
             cluster.on_change(self._outdated.set)
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._check_liveness(cluster))
@@ -132,13 +133,13 @@ class Watcher:
 
     async def _poll_daemons(self, cluster: LiveCluster) -> None:
         while True:
-            with contextlib.suppress(*DAEMON_ERRORS):  # a restarting fencer does not make the CIB stale
-                self._daemons, _ = await query_daemon_state(cluster)
-            self._outdated.set()  # even without a change, since some problems depend on the time
             due = read_clock() + _CALM_SECONDS
             await asyncio.sleep(_ALERT_SECONDS)
             while self.is_healthy and read_clock() < due:
                 await asyncio.sleep(_ALERT_SECONDS)
+            with contextlib.suppress(*DAEMON_ERRORS):  # a restarting fencer does not make the CIB stale
+                self._daemons, _ = await query_daemon_state(cluster)
+            self._outdated.set()  # even without a change, since some problems depend on the time
 
     async def _publish_changes(self, cluster: LiveCluster) -> None:
         while True:

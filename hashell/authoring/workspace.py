@@ -257,7 +257,7 @@ class Workspace:
         notes, self.config.notes = self.config.notes, []
         self._dialogue.tell(*notes)
         if self._choices.at_once and self._choices.checked:
-            self._warn(before)
+            self._warn(before, notes)
 
     def keep_records(self) -> None:
         """Give the working copy the cluster's data records, except those that the user overrides, and report that."""
@@ -272,8 +272,8 @@ class Workspace:
         with self.change(is_explicit=is_explicit):
             apply_statements(self.config, statements, mode)
 
-    def _warn(self, before: Element) -> None:
-        """Warn about errors in the objects that were just changed."""
+    def _warn(self, before: Element, notes: list[Diagnostic]) -> None:
+        """Warn about errors in the objects that were just changed, unless the change's own `notes` state them."""
         from hashell.grammar.checks.objects import check
         from hashell.grammar.selectors import find_changed_objects
 
@@ -284,7 +284,8 @@ class Workspace:
         elements = find_changed_objects(self.config, Configuration(before, self.agents, self.parser))
         names = [object_id(element) for element in elements]
         found = [f for f in check(self.config, elements) if isinstance(f, CheckError) and f.owner in names]
-        new = [f for f in found if f not in self._said]
+        noted = {note.text() for note in notes}
+        new = [f for f in found if f not in self._said and f.text() not in noted]
         self._said = [f for f in self._said if f.owner not in names] + found
         self._dialogue.tell(*(CheckWarning(message=f.text(), hint=f.remedy()) for f in new))
 

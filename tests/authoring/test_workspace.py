@@ -199,3 +199,14 @@ def test_commit_is_refused_if_the_cluster_changed_since_the_preview(path: Path) 
         commit(other, shown=other.config.root)
     assert isinstance(refused.value.diagnostics[0], Conflict) and other.pending
     assert etree.parse(path).find(".//primitive[@id='other']") is None
+
+
+@pytest.mark.parametrize("at_once", [True, False])
+@pytest.mark.parametrize("constraint", ["order early Mandatory: ip missing", "colocation near inf: missing ip"])
+def test_undefined_resource_in_a_constraint_gives_one_warning(path: Path, constraint: str, at_once: bool) -> None:
+    user = User()
+    space = open_workspace(path, user, WorkspaceOptions(at_once=at_once))
+    write(space, constraint)
+    assert len([each for each in user.told if "missing" in each]) == 1
+    with pytest.raises(HashellError):
+        commit(space)

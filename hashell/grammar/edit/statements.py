@@ -449,7 +449,7 @@ class _Applier:
             return
         names = list_references(element)
         self._constrained.update(names)
-        for name in names:
+        for name in dict.fromkeys(names):
             target = self.config.find(name)
             if target is None or keyword_of(target) not in (
                 "primitive",
@@ -464,7 +464,7 @@ class _Applier:
                     self.config.notes.append(
                         CheckWarning(
                             owner=element.get("id", ""),
-                            message=f"resource {name} is not defined yet",
+                            message=f"resource {name} does not exist",
                             hint="define it before the commit",
                         )
                     )

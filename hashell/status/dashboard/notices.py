@@ -146,12 +146,12 @@ def _maintenance(board: Board) -> Iterator[Problem]:
 def _move_notices(board: Board) -> Iterator[Problem]:
     """Yield a status notice for each user-requested resource move that is still in progress.
 
-    The notice names the move's location constraint and the command that cancels the move. The constraint may be
-    temporary, because the client that requested the move can remove it afterwards.
+    The constraint that it names may be temporary, because the requesting client can remove it afterwards.
     """
     for held in filter(board.is_moving, board.move_constraints):
         what = f"{held.resource} is moving to {held.node} ({held.id})"
-        yield Problem(what, f"resource clear {held.resource}", "; {} cancels the move", "constraint", held.id)
+        advice = "; after {}, the current step finishes and it may move back"
+        yield Problem(what, f"resource clear {held.resource}", advice, "constraint", held.id)
 
 
 def _unmonitored_notices(board: Board) -> Iterator[Problem]:

@@ -438,9 +438,8 @@ def test_a_constraint_of_a_move_is_a_problem_only_once_the_move_is_over() -> Non
     cib.find("status/node_state[@id='2']//lrm_resource[@id='db']").append(stop)
     board = seen(cib)
     assert "cli-prefer-db" not in [p.subject for p in problems_of(board)]
-    assert "db is moving to node3 (cli-prefer-db); `resource clear db` cancels the move" in [
-        notice.text for notice in notices_of(board)
-    ]
+    notices = [(notice.what, notice.remedy) for notice in notices_of(board)]
+    assert ("db is moving to node3 (cli-prefer-db)", "resource clear db") in notices
 
 
 def test_a_list_of_findings_has_every_problem_before_any_notice() -> None:

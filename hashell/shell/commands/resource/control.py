@@ -77,14 +77,15 @@ def cleanup(session: Session, words: list[str]) -> None:
     resource, node = _clean(session, "cleanup", words)
     subject = f"{resource}{f' on {node}' if node else ''}"
     if session.connection.change_count > count:
-        session.note(f"cleaned up {subject}")
+        session.report_result(f"cleaned up {subject}")
     else:
         refresh = " ".join(["resource refresh", *(word for word in words if word != "force")])
-        session.note(f"nothing to clean up for {subject}; `{refresh}` probes again even without a failure")
+        session.report_result(f"nothing to clean up for {subject}; `{refresh}` probes again even without a failure")
 
 
 def refresh(session: Session, words: list[str]) -> None:
-    session.note(f"probing {_clean(session, 'refresh', words)[0]} again")
+    resource, _ = _clean(session, "refresh", words)
+    session.report_result(f"refreshed {resource}" if session.options.wait else f"probing {resource} again")
 
 
 # -- status and history ------------------------------------------------------------------------------------------

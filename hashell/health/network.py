@@ -176,8 +176,8 @@ def check_lease(context: Context) -> Iterator[Check]:
         advice = f"`{lease.remedy()}` changes that" if lease.remedy() and can_have_lease else ""
         state = State.OK if lease.held else State.NOTE
         yield Check("lease", state, lease.text(), advice, examined=(context.local_name,))
-    elif not lease.stale:
-        yield Check("lease", State.PROBLEM, lease.text(), f"run `{lease.remedy()}` on this node", context.local_name)
+    elif not lease.stale:  # the keys were read while the daemon was changing them
+        yield Check("lease", State.PROBLEM, lease.text(), "repeat this check to list the addresses", context.local_name)
 
 
 def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:

@@ -101,12 +101,12 @@ class LeaseView:
     def remedy(self) -> str:
         """Return the hashell command to suggest when this node has no valid fencing lease, or "" if none helps."""
         if self.state == "muted":
-            return "cluster health" if self.stale else "cluster restart"
+            return "cluster health"
         return self.command if self.state == "none" else ""
 
     def advice(self) -> str:
         """Return a hint on repairing the fencing lease, with a {} placeholder for the suggested command."""
-        return "{} shows how to fix it" if self.state == "muted" and self.stale else "{} changes that"
+        return "{} shows how to fix it" if self.state == "muted" else "{} changes that"
 
     def text(self) -> str:
         """Describe in one sentence whether this node holds a fencing lease, and how that affects failover."""

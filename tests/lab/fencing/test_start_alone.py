@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import time
 from collections.abc import Iterator
@@ -49,7 +50,7 @@ class Site:
     def close(self) -> None:
         self.power.close()
 
-    def boot(self, host: Host, *, is_cut: bool = False) -> None:
+    def boot(self, host: Host, *, is_cut: bool = False, conf: str = "") -> None:
         """Power a host on. Two hosts that are cut reach the power switch, but not each other."""
         with self.power.switch:
             peerlab.peerlab("host", str(host.number), f"{peerlab.library_layer()}:{peerlab.HOME / 'image-trixie'}")
@@ -57,7 +58,7 @@ class Site:
             subprocess.run(["bridge", "link", "set", *port], check=True)
             host.write("/usr/sbin/fence_lab", _AGENT)
             host.place("/usr/sbin/fence_lab").chmod(0o755)
-            host.write("/etc/corosync/corosync.conf", Ring("knet", 10000).conf(2))
+            host.write("/etc/corosync/corosync.conf", conf or Ring("knet", 10000).conf(2))
             host.place("/etc/corosync/authkey").write_bytes(self._key)
             peerlab.start_ours(host)
 
@@ -193,3 +194,40 @@ def test_nothing_starts_until_the_fence_device_returns(site: Site) -> None:
     NODE1.place(_DEAD).unlink()
 
     site.wait_until_served(NODE1)
+
+
+def test_advice_for_a_dead_peer_and_fence_device_survives_another_outage(site: Site) -> None:
+    def read_status() -> str:
+        return " ".join(NODE1.run("hashell", "status", timeout=TIMEOUT).stdout.split())
+
+    def count_starts() -> int:
+        log = NODE1.read("/var/log/hashell/hashell.log")
+        return len(re.findall(rf"event={EventId.OPERATION_RESULT} .*resource=ip .*action=start", log))
+
+    def follow(command: str) -> None:
+        result = NODE1.run("hashell", "-y", "-w", *command.split(), timeout=TIMEOUT)
+        assert result.returncode == 0, result
+
+    site.lose_node2()
+    NODE1.write(_DEAD, "")
+    try:
+        site.power_off(NODE1)
+        site.boot(NODE1)
+        wait_for("the advice", lambda: "for a long repair" in read_status(), TIMEOUT, 1)
+        advice = read_status().partition("if the fence device is dead too")[2]
+        unblock, remove = re.findall("`hashell ([^`]+)`", advice)[:2]
+        starts = count_starts()
+        follow(unblock)
+        wait_for("the start", lambda: count_starts() > starts, TIMEOUT)
+
+        follow(remove)
+
+        assert "node2" not in mon(NODE1).partition("Node List")[2].partition("Resources")[0]
+        assert site.serves(NODE1) and count_starts() == starts + 1
+        conf = NODE1.read("/etc/corosync/corosync.conf")
+        site.power_off(NODE1)
+        site.boot(NODE1, conf=conf)
+        site.wait_until_served(NODE1)
+        assert "for a long repair" not in read_status()
+    finally:
+        NODE1.place(_DEAD).unlink()

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 DISK = "/dev/disk/by-id/wwn-0x5000c500a1b2c3d4"
 _CIB = "/var/lib/pacemaker/cib"
-_CONF, _KEY = "/etc/corosync/corosync.conf", "/etc/corosync/authkey"
+_CONF, KEY = "/etc/corosync/corosync.conf", "/etc/corosync/authkey"
 _SNIPPET = "/etc/nginx/conf.d/shop.conf"
 _DROP_IN = "/etc/systemd/system/nginx.service.d/shop.conf"
 _RELOAD = "systemctl daemon-reload"
@@ -137,7 +137,7 @@ INCIDENTS = (
         "node2.*Permission denied",
         f"chown hacluster {_CIB}; {_COMMIT}",
     ),
-    _break_join("wrong-authkey", "node2.*authkey", *_edit(_KEY, "head -c 256 /dev/urandom >")),
+    _break_join("wrong-authkey", "node2.*authkey", *_edit(KEY, "head -c 256 /dev/urandom >")),
     _break_join(
         "firewall",
         "node2.*firewall",
@@ -145,7 +145,7 @@ INCIDENTS = (
         "ip rule del ipproto udp dport 5405 blackhole",
     ),
     _break_join("different-cipher", "node2.*crypto", *_edit(_CONF, "sed -i s/aes256/aes128/")),
-    _break_join("missing-authkey", "node2.*authkey", *_hide(_KEY)),
+    _break_join("missing-authkey", "node2.*authkey", *_hide(KEY)),
     Incident(
         "stop-timeout",
         _override("[Service]\\nExecStop=/bin/sleep 100\\nTimeoutStopSec=200")[0] + "; hashell -F resource stop web",

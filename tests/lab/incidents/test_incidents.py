@@ -14,7 +14,7 @@ from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.fencing import is_on
 from tests.lab.harness.peerlab import Host, LabError, wait_for
 from tests.lab.harness.website import EXAMPLES, Website, controllers, run
-from tests.lab.incidents.catalogue import DISK, INCIDENTS, Incident
+from tests.lab.incidents.catalogue import DISK, INCIDENTS, KEY, Incident
 
 NODE1, NODE2 = Host(1), Host(2)
 FIRST_LINES = 4
@@ -116,6 +116,31 @@ def test_cause_is_named_and_the_remedy_restores_health(site: Website, incident: 
         except pytest.fail.Exception:
             print(ask("status"), ask("resource", "refresh"))  # so that the next incident starts clean
             raise
+
+
+@pytest.mark.parametrize(
+    ("fault", "cause"),
+    [(f"head -c 256 /dev/urandom > {KEY}", "its authkey"), (f"rm {KEY}", "its cluster service has failed")],
+    ids=["restart", "start"],
+)
+def test_advised_command_brings_an_absent_node_back(site: Website, fault: str, cause: str) -> None:
+    def identify_runs() -> list[str]:
+        units = NODE1.run("systemctl", "show", "-p", "InvocationID", "hashelld", "docs").stdout
+        return [units, NODE2.run("systemctl", "show", "-p", "UserspaceTimestampMonotonic").stdout]
+
+    runs = identify_runs()
+    script = f"systemctl stop hashelld; cp -p {KEY} /root/saved; {fault}; systemctl start --no-block hashelld"
+    NODE2.run("sh", "-c", script, timeout=200, check=True)
+    pattern = f"{cause}.*?`hashell ([^`]+)`"
+    try:
+        status = expect(pattern, lambda: " ".join(ask("status").split()))
+    finally:
+        NODE2.run("cp", "-p", "/root/saved", KEY, check=True)
+
+    run(NODE1, *re.search(pattern, status)[1].split())
+
+    wait_until_healthy()
+    assert identify_runs() == runs
 
 
 def test_lone_node_after_a_power_loss_names_wait_for_all_and_can_be_unblocked(site: Website) -> None:

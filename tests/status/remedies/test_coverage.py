@@ -13,13 +13,22 @@ from tests.status.remedies import test_following
 from tests.status.remedies.sources import find_suggestions, list_modules
 
 TESTS = Path(__file__).parents[2]
-_LIVE = "status/remedies/test_following_live.py::test_reload_and_restart_end_their_faults"
+_LIVE = "status/remedies/test_following_live.py::test_"
+_ABSENT = "lab/incidents/test_incidents.py::test_advised_command_brings_an_absent_node_back"
 _UNBLOCK = "health/test_unblock.py::test_unblock_starts_resources_on_a_lone_node_only_after_confirmation"
 _BROKEN_OFF = "lab/deploy/test_cluster_broken_off.py::test_interrupted_"
 #: The suggestions that need real daemons or hosts, each with the test that runs the command in that situation.
 ELSEWHERE = [
-    ("faults.RELOAD: corosync reload", _LIVE),
-    ("faults.RESTART_NEEDED: cluster restart", _LIVE),
+    ("faults.RELOAD: corosync reload", f"{_LIVE}reload_and_restart_end_their_faults"),
+    ("faults.RESTART_NEEDED: cluster restart", f"{_LIVE}reload_and_restart_end_their_faults"),
+    ("faults.BROKEN_MODULE: cluster restart", f"{_LIVE}restart_after_a_reinstallation_ends_the_fault"),
+    ("faults.STALE_CONFIGURATION: cluster restart", f"{_LIVE}restart_replaces_an_outdated_nodelist"),
+    ("absent_nodes._CAUSES: cluster restart", _ABSENT),
+    ("absent_nodes._CAUSES: cluster start", _ABSENT),
+    (
+        "start_alone.list_start_alone_notices: cluster remove",
+        "lab/fencing/test_start_alone.py::test_advice_for_a_dead_peer_and_fence_device_survives_another_outage",
+    ),
     ("faults.POWER_ON: node clearstate", "lab/fencing/test_dead_server.py::test_remedy_leaves_the_server_off"),
     ("absent_nodes.advise_on_wait: cluster unblock", _UNBLOCK),
     ("fencing_problems.report_pending_fencing: cluster unblock", _UNBLOCK),
@@ -64,15 +73,6 @@ NOT_ADVICE = [
     "missing_nodes.explain_absences: cluster start",  # withdraws that advice
     *["failures.describe_hold: resource guard"] * 3,  # names the cause
 ]
-#: No test follows these yet; docs/reference/limitations.md says so. This list may only shrink.
-UNFOLLOWED = [
-    "absent_nodes._CAUSES: cluster restart",
-    "absent_nodes._CAUSES: cluster start",
-    "faults.BROKEN_MODULE: cluster restart",
-    "faults.STALE_CONFIGURATION: cluster restart",
-    "lease_view.remedy: cluster restart",
-    "start_alone.list_start_alone_notices: cluster remove",
-]
 
 
 def list_changing(module: str, source: str) -> list[str]:
@@ -83,7 +83,7 @@ def list_changing(module: str, source: str) -> list[str]:
 def test_every_suggestion_that_changes_something_is_followed() -> None:
     suggested = Counter(each for path in list_modules() for each in list_changing(path.stem, path.read_text()))
     simulated = [each for test in vars(test_following).values() for each in getattr(test, "follows", ())]
-    covered = Counter([*simulated, *(each for each, _ in ELSEWHERE), *NOT_ADVICE, *UNFOLLOWED])
+    covered = Counter([*simulated, *(each for each, _ in ELSEWHERE), *NOT_ADVICE])
     assert list(suggested - covered) == [], "add a test to test_following.py"
     assert not covered.keys() - suggested.keys(), "the status no longer suggests these"
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import re
 import shlex
+import shutil
 from collections.abc import Callable
 
 import pytest
@@ -69,3 +70,37 @@ def test_reload_and_restart_end_their_faults(hashell: Hashell, cluster: Embedded
     hashell("corosync", "reload")
     follow(hashell, "node2 needs a restart")
     assert web("node1").stat().st_mtime_ns == started
+
+
+@pytest.mark.full
+def test_restart_after_a_reinstallation_ends_the_fault(hashell: Hashell, web, tmp_path, monkeypatch) -> None:
+    started = web("node1").stat().st_mtime_ns
+    modules = tmp_path / "modules"
+    modules.mkdir()
+    for name in ("dbus_next", "dbus_fast"):
+        (modules / f"{name}.py").write_text("from typing import removed_name")
+    monkeypatch.setenv("PYTHONPATH", str(modules))
+    hashell("-y", "-w", "cluster", "restart", "node2")
+    follow(hashell, "the installation on node2 is incomplete", first=lambda: shutil.rmtree(modules))
+    assert hashell("cluster", "health").code == 0
+    assert web("node1").stat().st_mtime_ns == started
+
+
+@pytest.mark.full
+def test_restart_replaces_an_outdated_nodelist(hashell: Hashell, cluster: EmbeddedCluster, web) -> None:  # noqa: F811
+    started = web("node1").stat().st_mtime_ns
+    path = cluster.node_settings("node2").corosync_conf
+    text = path.read_text()
+    path.write_text(text.replace("name: node1", "name: NODE2"))
+    asyncio.run(queries.reload(cluster.node_settings("node1")))
+    follow(hashell, "on node2 uses an outdated configuration", first=lambda: path.write_text(text))
+    assert hashell("cluster", "health").code == 0
+    assert web("node1").stat().st_mtime_ns == started
+
+
+def test_waiting_for_a_cleanup_or_refresh_gives_one_result(hashell: Hashell, web) -> None:
+    assert hashell("-w", "resource", "failcount", "web", "set", "node2", "1").code == 0
+    for verb in ("cleanup", "refresh"):
+        result = hashell("-w", "resource", verb, "web")
+        (line,) = (result.out + result.err).splitlines()
+        assert result.code == 0 and "web" in line and "nothing" not in line

@@ -15,6 +15,7 @@ from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
 from hashell.deploy.interrupts import uninterrupted
 from hashell.grammar.edit import relocation
+from hashell.grammar.edit.meta_attributes import set_meta
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -28,6 +29,8 @@ from hashell.status.simulation.plan import plan_of
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
+
+_STICKINESS = ("100", "1000", "10000", "100000")  # an infinite one would also resist later moves
 
 
 class Move:
@@ -126,8 +129,7 @@ class Move:
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
                 message=f"without its move constraint, {self._name} would move again, so {_describe_remaining(made)}",
-                hint="to keep resources in place, set resource-stickiness=100 in rsc_defaults; "
-                f"then run `resource clear {self._name}`",
+                hint=self._advise_on_staying(cib, without),
             )
             self.holds = True
             return [
@@ -137,6 +139,17 @@ class Move:
             ]
         await self._cluster.change(lambda cib: relocation.remove_constraints(cib, made))
         return [Note(message=f"{arrived}; {_describe_removed(made)}")]
+
+    def _advise_on_staying(self, held: Cib, without: Cib) -> str:
+        """Return how to do without the move's constraints. A stickiness is advised only if the scheduler honours it."""
+        plan, clear = plan_of(held.root), f"`resource clear {self._name}`"
+        for score in _STICKINESS:
+            trial = Cib(deepcopy(without.root))
+            set_meta(trial, self._name, "resource-stickiness", score)
+            if plan_of(trial.root) == plan:
+                command = f"resource meta {self._name} set resource-stickiness {score}"
+                return f"to keep it in place without the constraint, run `{command}`, then {clear}"
+        return f"{clear} lets it move"
 
     def _is_there(self, nodes: list[str]) -> bool:
         return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)

@@ -9,11 +9,14 @@ import pytest
 
 from hashell.client.cib_file import CibFile
 from hashell.client.sources import FileSource
-from hashell.grammar.edit.relocation import ban, prefer
+from hashell.grammar.edit.meta_attributes import set_meta
+from hashell.grammar.edit.relocation import ban, prefer, remove_constraints
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
+from hashell.model.hints import commands_in
 from hashell.model.text.xml_format import pretty
 from hashell.operations.move import Move
+from hashell.status.simulation.plan import plan_of
 from tests.status.clusters import cluster
 
 
@@ -63,6 +66,24 @@ async def test_it_stays_when_the_resource_would_go_back(place: CibFile) -> None:
     await move.begin()
     assert "would move again" in str((await move.end(settled=True))[1])
     assert constraints(place) == [("cli-prefer-db", "node2")] and move.holds
+
+
+@pytest.mark.parametrize(("score", "can_stay"), [("50", True), ("5000", True), ("INFINITY", False)])
+async def test_the_advised_stickiness_replaces_the_constraint(place: CibFile, score: str, can_stay: bool) -> None:
+    home = f'<rsc_location id="home" rsc="db" node="node1" score="{score}"/></constraints>'
+    place.path.write_text(place.path.read_text().replace("</constraints>", home))
+    await place.change(lambda cib: set_meta(cib, "db", "resource-stickiness", "0"))
+    move = to(place, "db", "node2")
+    await move.begin()
+    *settings, clear = commands_in((await move.end(settled=True))[1].remedy())
+    assert clear == "resource clear db" and bool(settings) is can_stay
+    cib = Cib(await place.cib())
+    held = plan_of(cib.root)
+    for command in settings:
+        _, _, name, _, attribute, value = command.split()
+        set_meta(cib, name, attribute, value)
+    remove_constraints(cib, [id for id, _ in constraints(place)])
+    assert (plan_of(cib.root) == held) is can_stay
 
 
 async def test_a_copy_that_is_not_promoted_there_has_not_arrived(place: CibFile) -> None:

@@ -8,6 +8,7 @@ from hashell.client.dc_waits import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import FileSource, LiveSource
+from hashell.client.storage_errors import describe_storage_problems
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.operations.context import Context
@@ -54,6 +55,9 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     sees_all = is_live and not context.connection.user
     waits = context.run(read_waits(source)) if sees_all else ()
     if len(names) == 1 and is_node(cib, names[0]):
+        if is_live:
+            reports = context.board_with_membership().storage
+            context.tell(*describe_storage_problems(each for each in reports if each.node == names[0]))
         may_read_logs = sees_all and not context.connection.is_local
         records = replay_of(source).records if may_read_logs else None
         explanation = explain_node(

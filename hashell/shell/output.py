@@ -19,8 +19,8 @@ from hashell.shell.diagnostics import OutputLost
 T = TypeVar("T")
 # Matches the first column of a table row, up to its description.
 _COLUMN = re.compile(r" *\S+ {2,}(?=\S)")
-# Matches the indentation of a report's line, with its bullet if it has one.
-_BULLET = re.compile(r" *([*|-] )?")
+# Matches the indentation of a report's line, with its bullet, number or health verdict if it has one.
+_BULLET = re.compile(r" *([*|-] |\d+\. |(?:ok {6}|note {4}|PROBLEM |UNKNOWN ))?")
 #: Stands for a space at which a line must not be broken. It is a noncharacter, which no real text contains.
 _GLUE = "\ufdd0"
 _MIN_WIDTH = 40

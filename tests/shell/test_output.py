@@ -67,6 +67,14 @@ def test_a_report_wraps_each_item_below_its_bullet() -> None:
     ]
 
 
+@pytest.mark.parametrize("label", ["ok      ", "note    ", "PROBLEM ", "UNKNOWN ", "12. "])
+def test_a_verdict_or_a_number_stays_in_its_own_column(label: str) -> None:
+    screen = Screen()
+    Output("plain", stdout=screen).print_report(f"{label}{'word ' * 12}end")
+    first, second = screen.getvalue().splitlines()
+    assert first.index("word") == second.index("word") == len(label)
+
+
 @pytest.mark.parametrize("command", ["resource cleanup web node1", f"configure location {'long ' * 12}end"])
 def test_a_suggested_command_stays_on_one_line(command: str) -> None:
     screens = Screen(), Screen(), Screen()

@@ -48,8 +48,10 @@ def health(session: Session, words: Arguments) -> ExitCode:
         checks = [check.as_dict() for check in report.checks]
         document = {"command": _COMMAND, "code": int(code), "lines": lines, "state": report.state, "checks": checks}
         session.out(json.dumps(document, indent=2))
+    elif session.options.form == "xml":
+        session.out(_render_xml(report, code, lines))
     else:
-        session.out(_render_xml(report, code, lines) if session.options.form == "xml" else "\n".join(lines))
+        session.output.print_report("\n".join(lines))
     return code
 
 

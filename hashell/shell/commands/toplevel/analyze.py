@@ -45,4 +45,4 @@ def analyze_report(session: Session, words: Arguments) -> None:
     if session.options.form == "json":
         session.out(json.dumps(document, indent=2, ensure_ascii=False))
     else:
-        session.out(render_text(document))
+        session.output.print_report(render_text(document))

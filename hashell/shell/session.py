@@ -16,7 +16,7 @@ from hashell.operations.context import Context
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, Level
 from hashell.shell.diagnostics import NotConfirmed
-from hashell.shell.output import Output
+from hashell.shell.output import Output, wrap_to_terminal
 from hashell.shell.preferences import Preferences
 
 if TYPE_CHECKING:
@@ -256,6 +256,8 @@ class Session(Context):
         Matching is exact so that a command typed ahead is not taken for an answer. Raises EOFError and
         KeyboardInterrupt.
         """
+        if "\n" in (wrapped := wrap_to_terminal(question, self.output.stdout)):
+            question = f"{wrapped.rstrip()} "
         while True:
             typed = input(question).strip().lower()
             for answer in answers:

@@ -10,6 +10,7 @@ import pytest
 
 from hashell.client.diagnostics import CommandFailed
 from hashell.shell.output import Output
+from hashell.shell.session import Session
 
 
 class Screen(io.StringIO):
@@ -27,6 +28,14 @@ def test_no_word_is_broken_on_a_terminal() -> None:
     Output("plain", stderr=screen).tell(CommandFailed(message=text.strip()))
     lines = screen.getvalue().splitlines()
     assert max(map(len, lines)) <= 50 and " ".join(lines) == f"error: {text.strip()}"
+
+
+def test_no_word_of_a_question_is_broken(monkeypatch: pytest.MonkeyPatch) -> None:
+    prompts: list[str] = []
+    monkeypatch.setattr("builtins.input", lambda prompt: prompts.append(prompt) or "n")
+    question = f"{'web-ip would stop. ' * 5}Continue anyway (y/n)? "
+    assert Session(output=Output("plain", stdout=Screen())).answer(question, ("yes", "no")) == "no"
+    assert max(map(len, prompts[0].splitlines())) <= 50 and prompts[0].replace("\n", " ") == question
 
 
 def test_further_lines_stay_in_their_column() -> None:

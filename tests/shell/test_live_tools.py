@@ -107,6 +107,14 @@ def test_a_move_that_would_not_last_keeps_its_constraint() -> None:
     assert run("configure", "delete", "home").code == 0
 
 
+def test_moving_a_stopped_resource_names_the_remedy_once() -> None:
+    goal = other("q")
+    assert run("-w", "resource", "stop", "q").code == 0
+    moved = run("resource", "move", "q", goal)
+    assert moved.code == 0 and (moved.out + moved.err).count("resource clear q") == 1
+    assert run("resource", "clear", "q").code == 0 and run("-w", "resource", "start", "q").code == 0
+
+
 def test_an_impossible_move_says_why_and_cleans_up() -> None:
     goal = other("p")
     assert run("-w", "node", "standby", goal).code == 0

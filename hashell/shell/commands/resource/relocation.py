@@ -45,10 +45,7 @@ def move(session: Session, words: Arguments) -> None:
     is_stopped = not session.is_file and not active_nodes(session, action.subject)
     run_actions(session, action)
     if is_stopped and not action.keep and not action.lifetime:
-        session.note(
-            f"{words[0]} is not running, so the move constraint stays to control where the resource starts; "
-            f"remove the constraint with `resource clear {words[0]}`"
-        )
+        session.note(f"{words[0]} is not running, so the constraint stays and controls where it starts")
 
 
 def ban(session: Session, words: Arguments) -> None:

@@ -153,19 +153,19 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
     if not node and not origins:
         raise failed(
             f"{name} is not running, so there is nowhere to move it from",
-            f"name a node: move {name} NODE",
+            f"name a node: `resource move {name} NODE`",
             reason="resource-not-running",
         )
     if request.is_in_place and not (force or action.keep or action.lifetime):
         raise failed(
             f"{name} is already {'promoted' if primaries else 'running'} on {node}",
-            f"to keep it there: move {name} {node} --keep",
+            f"to keep it there: `resource move {name} {node} --keep`",
             reason="resource-already-there",
         )
     if not request.is_in_place and len(primaries) > 1 and (force or not node):
         raise failed(
             f"{name} is promoted on several nodes ({' '.join(origins)}), and all of them would be demoted",
-            f"specify the node to promote on, and omit `force`: move {name} NODE",
+            f"specify the node to promote on, and omit `force`: `resource move {name} NODE`",
             reason="ambiguous-target",
         )
     return request

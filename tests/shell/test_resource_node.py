@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 import pytest
 
 from hashell.client.cib_file import CibFile
+from hashell.model.hints import commands_in
 from hashell.model.text.xml_format import pretty
 from hashell.shell.session import Session
 from hashell.status.dashboard.board import Board, NodeView
@@ -124,6 +125,13 @@ def test_move_to_the_current_node_needs_force_or_keep(hashell: Hashell, cib_file
     assert hashell("resource", "move", "a", "node2", *how).code == 0
     shown = hashell("configure", "show").out
     assert "location cli-prefer-a a" in shown and "cli-ban" not in shown
+
+
+def test_the_advice_for_a_move_to_the_current_node_can_be_typed(hashell: Hashell, cib_file: Path) -> None:
+    let_run(cib_file, a="node2")
+    (command,) = commands_in(hashell("resource", "move", "a", "node2").err)
+    assert hashell(*command.removeprefix("hashell ").split()).code == 0
+    assert "location cli-prefer-a a" in hashell("configure", "show").out
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ import pytest
 
 from hashell.client.diagnostics import CommandFailed
 from hashell.shell.output import Output
+from hashell.shell.session import Session
 
 
 class Screen(io.StringIO):
@@ -27,6 +28,14 @@ def test_no_word_is_broken_on_a_terminal() -> None:
     Output("plain", stderr=screen).tell(CommandFailed(message=text.strip()))
     lines = screen.getvalue().splitlines()
     assert max(map(len, lines)) <= 50 and " ".join(lines) == f"error: {text.strip()}"
+
+
+def test_no_word_of_a_question_is_broken(monkeypatch: pytest.MonkeyPatch) -> None:
+    prompts: list[str] = []
+    monkeypatch.setattr("builtins.input", lambda prompt: prompts.append(prompt) or "n")
+    question = f"{'web-ip would stop. ' * 5}Continue anyway (y/n)? "
+    assert Session(output=Output("plain", stdout=Screen())).answer(question, ("yes", "no")) == "no"
+    assert max(map(len, prompts[0].splitlines())) <= 50 and prompts[0].replace("\n", " ") == question
 
 
 def test_further_lines_stay_in_their_column() -> None:
@@ -65,6 +74,14 @@ def test_a_report_wraps_each_item_below_its_bullet() -> None:
         f"    -{' word' * 9}",
         "      word end",
     ]
+
+
+@pytest.mark.parametrize("label", ["ok      ", "note    ", "PROBLEM ", "UNKNOWN ", "12. "])
+def test_a_verdict_or_a_number_stays_in_its_own_column(label: str) -> None:
+    screen = Screen()
+    Output("plain", stdout=screen).print_report(f"{label}{'word ' * 12}end")
+    first, second = screen.getvalue().splitlines()
+    assert first.index("word") == second.index("word") == len(label)
 
 
 @pytest.mark.parametrize("command", ["resource cleanup web node1", f"configure location {'long ' * 12}end"])

@@ -157,7 +157,8 @@ def add_controller_addresses(*addresses: str) -> None:
     _ip("link", "add", BRIDGE, "type", "bridge")
     for address in addresses:
         _ip("addr", "add", f"{address}/24", "dev", BRIDGE)
-    _ip("link", "set", BRIDGE, "up")
+    # A bridge otherwise borrows a port's address, so unplugging that host would hide the controllers from the others.
+    _ip("link", "set", BRIDGE, "address", "02:00:00:00:00:fe", "up")
     table = peerlab.own_table()
     for address in addresses:
         _ip("route", "replace", f"{address.rpartition('.')[0]}.0/24", "dev", BRIDGE, "table", table)

@@ -30,6 +30,8 @@ from hashell.stack.crmd.executor.start_guard import StartGuard
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
 # The only agent that can show that a guest has never been handed over. Others report a paused guest as running.
 _LIBVIRT_AGENT = "VirtualDomain"
+# The check waits for the end of libvirt's job, and a call to libvirt can wait 30 s for that job's lock.
+_SOURCE_CHECK_MS = 120_000
 
 
 class LocalExecutor(NodeExecutor):
@@ -233,10 +235,10 @@ class LocalExecutor(NodeExecutor):
         parameters = {
             **(resource.parameters or {}),
             "CRM_meta_name": "monitor",
-            "CRM_meta_timeout": str(DEFAULT_TIMEOUT_MS),
+            "CRM_meta_timeout": str(_SOURCE_CHECK_MS),
         }
         parameters["monitor_scripts"] = f"{parameters.get('monitor_scripts', '')} {NEVER_PAUSED}".lstrip()
-        op = Operation(resource.id, "monitor", 0, _OWN_KEY, parameters=parameters, timeout_ms=DEFAULT_TIMEOUT_MS)
+        op = Operation(resource.id, "monitor", 0, _OWN_KEY, parameters=parameters, timeout_ms=_SOURCE_CHECK_MS)
         check = self.ctx.next_token()
         self.state.running[check] = op
         self._source_checks[check] = token, migration

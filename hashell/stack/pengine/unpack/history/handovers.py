@@ -122,8 +122,7 @@ def unpack_record(ws: WorkingSet, rsc: Resource, target: Node) -> bool:
         return False
     source = ws.find_node(name)
     is_lost = source is None or source.unclean or not source.online
-    may_stop = rsc.managed and not target.maintenance
-    if not may_stop or not (is_lost or outcome is Outcome.INTERRUPTED):
+    if target.maintenance or not (is_lost or outcome is Outcome.INTERRUPTED):
         return False
     # In these cases the guest can start nowhere, and the source may yet report a success.
     is_rejoining = source is not None and source.pending and source in rsc.active_nodes and not source.unclean

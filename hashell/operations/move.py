@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from copy import deepcopy
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from lxml.etree import _Element as Element
@@ -15,20 +16,24 @@ from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
 from hashell.deploy.interrupts import uninterrupted
 from hashell.grammar.edit import relocation
-from hashell.grammar.edit.meta_attributes import set_meta
+from hashell.grammar.edit.meta_attributes import set_meta, set_target_role
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.operations.actions import MoveRequest
+from hashell.model.values.ids import base_name
+from hashell.operations.actions import MoveRequest, edit_copy
 from hashell.operations.context import Context
 from hashell.operations.goals import State
-from hashell.operations.wait import take_baseline, wait_for_transition
+from hashell.operations.restart import predict_stops
+from hashell.operations.wait import build_completion_check, has_actions_left, take_baseline, wait_for_transition
 from hashell.status.dashboard.board_builder import read_board
 from hashell.status.simulation.plan import plan_of
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
+    from hashell.status.dashboard.board import Board
 
 _STICKINESS = ("100", "1000", "10000", "100000")  # an infinite one would also resist later moves
 
@@ -39,7 +44,7 @@ class Move:
     The callback `edit` adds the location constraints to a CIB. `node` is the target node. If it is "", the resource may
     move to any node that is not in `away_from`.
 
-    Call `begin`, wait until the cluster is idle, and then call `end`. If a step raises HashellError, call `roll_back`
+    Call `begin`, wait until the move has finished, and then call `end`. If a step raises HashellError, call `roll_back`
     to restore the previous constraints. To stop waiting and let the cluster finish the move on its own, call `leave`.
     """
 
@@ -61,6 +66,24 @@ class Move:
     def _before(self) -> dict[str, Element]:
         """The move and ban constraints that existed before this move."""
         return _constraints(self._origin) if self._origin is not None else {}
+
+    @cached_property
+    def related(self) -> set[str]:
+        """The resource, its members, what depends on it, and what the move displaces. Call `begin` first."""
+        assert self._origin is not None
+        before = self._origin.root
+        stopping = edit_copy(before, lambda cib: set_target_role(cib, self._name, "Stopped"))
+        dependents = predict_stops(before, stopping)
+        if dependents is None:  # without a prediction, any resource may depend on it
+            return {each.get("id", "") for each in before.iter(*RESOURCES)}
+        members = {each.get("id", "") for each in self._origin.resource(self._name).iter(*RESOURCES)}
+        caused = {*plan_of(edit_copy(before, self._edit)).changes} - {*plan_of(before).changes}
+        return members | dependents | {base_name(change.id) for change in caused}
+
+    def has_arrived(self, board: Board) -> bool:
+        """Return whether the resource is at its target, in the role that is moved."""
+        nodes = self._locate(board)
+        return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
 
     async def begin(self) -> None:
         self._origin = Cib(await self._cluster.cib())
@@ -101,20 +124,22 @@ class Move:
     async def end(self, settled: bool) -> list[Diagnostic]:
         """Finish a resource move by removing its temporary constraints, and return messages for the user.
 
-        The constraints stay if the resource would move again without them. `settled` is whether the cluster became
-        idle. Raises HashellError if the resource has not reached its target.
+        The constraints stay if the resource would move again without them. `settled` is whether the wait for the
+        move has succeeded. Raises HashellError if the resource has not reached its target, or if, without `settled`,
+        an action is left for a related resource.
         """
         board = await read_board(self._cluster)
-        nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))
-        if not self._is_there(nodes) and not settled:
+        nodes, has_arrived = self._locate(board), self.has_arrived(board)
+        cib = Cib(await self._cluster.cib())
+        made = self._changed_constraints(cib)
+        if not settled and (not has_arrived or has_actions_left(cib.root, self.related)):
             self.holds = True
-            made = self._changed_constraints(Cib(await self._cluster.cib()))
             raise failed(
                 f"{self._name} is still moving {self.goal}, so {_describe_remaining(made)}",
                 f"run `resource clear {self._name}` when the move has finished",
                 reason="timed-out",
             )
-        if not self._is_there(nodes):
+        if not has_arrived:
             place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
             goal = "there" if self._node else "elsewhere"
             raise failed(
@@ -123,8 +148,7 @@ class Move:
                 reason="resource-not-moved",
             )
         arrived = f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}"
-        cib = Cib(await self._cluster.cib())
-        made, without = self._changed_constraints(cib), Cib(deepcopy(cib.root))
+        without = Cib(deepcopy(cib.root))
         relocation.remove_constraints(without, made)
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
@@ -151,8 +175,8 @@ class Move:
                 return f"to keep it in place without the constraint, run `{command}`, then {clear}"
         return f"{clear} lets it move"
 
-    def _is_there(self, nodes: list[str]) -> bool:
-        return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
+    def _locate(self, board: Board) -> list[str]:
+        return board.primaries(self._name) if self._is_led else list(board.places(self._name))
 
     def _changed_constraints(self, cib: Cib) -> list[str]:
         """Return the ids of the move and ban constraints added or changed since this resource move began."""
@@ -184,17 +208,21 @@ def move_and_wait(context: Context, request: MoveRequest, seconds: float | None)
     """Move a running resource by adding a location constraint, and wait until the move has finished.
 
     Return whether the constraint stays. If an error occurs, it is rolled back. Ctrl-C only ends the waiting, and the
-    move continues.
+    move continues. An unrelated resource that keeps failing does not prolong the wait.
     """
     context.connection.approve_change()
     move = Move(context.cluster(), request.action.subject, request.edit, request.action.argument, request.origins)
     baseline = take_baseline(context)
     try:
         context.run(move.begin())
+        until = None
+        if baseline is not None and baseline.board.failures:
+            baseline = baseline._replace(related=move.related)
+            until = build_completion_check(baseline.board, move.related, move.has_arrived)
         # `Move.end` checks the node, with an error that also says what became of the constraint.
         goals = [goal for goal in request.goals if goal.state is State.COMPLETE]
         code = wait_for_transition(
-            context, baseline, seconds, goals, step=f"moving {request.action.subject} {move.goal}"
+            context, baseline, seconds, goals, until=until, step=f"moving {request.action.subject} {move.goal}"
         )
         messages = context.run(move.end(settled=code is ExitCode.OK))
     except HashellError:

@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.pending_operations import find_pending_operations
 from hashell.deploy.interrupts import all_or_nothing, uninterrupted
 from hashell.grammar.edit import meta_attributes, nvpairs
 from hashell.grammar.editable_cib import Cib
@@ -17,7 +16,14 @@ from hashell.model.values.ids import base_name
 from hashell.operations.context import Context
 from hashell.operations.deletions import list_unprobed
 from hashell.operations.goals import Goal, UnmetGoal, explain_unmet_goal
-from hashell.operations.wait import Baseline, refuse_new_fencing, take_baseline, wait_for_goals, wait_for_transition
+from hashell.operations.wait import (
+    Baseline,
+    build_completion_check,
+    refuse_new_fencing,
+    take_baseline,
+    wait_for_goals,
+    wait_for_transition,
+)
 from hashell.status.dashboard.board_builder import build_board
 
 if TYPE_CHECKING:
@@ -160,31 +166,16 @@ def build_stop_check(names: Collection[str], dependents: set[str] | None) -> Cal
 
 
 def build_start_check(before: Board, names: Collection[str], related: Collection[str]) -> Callable[[_Element], bool]:
-    """Return a test of whether a CIB shows a finished restart, in a cluster that another resource keeps busy.
+    """Return a test of whether a CIB shows a finished restart, as `build_completion_check` does.
 
-    That resource had failed `before` the restart and has failed again, so the DC may never become idle. `related` has
-    the named resources, their members, and what stopped with them.
+    `related` has the named resources, their members, and what stopped with them.
     """
-    from hashell.status.simulation.plan import plan_of
 
-    failing = {base_name(each.resource) for each in before.failures}.difference(related)
-
-    def has_started(cib: _Element) -> bool:
-        if not failing:
-            return False
-        board = build_board(cib)
-        if board.partial or failing.isdisjoint(
-            base_name(each.resource) for each in {*board.failures} - {*before.failures}
-        ):
-            return False
+    def has_started(board: Board) -> bool:
         # No promotion is planned until the agent has set a score.
-        if not all(board.places(name) and len(board.primaries(name)) >= len(before.primaries(name)) for name in names):
-            return False
-        pending = [each.resource for each in find_pending_operations(cib)]
-        planned = [change.id for change in plan_of(cib).possible]
-        return not any(base_name(name) in related for name in (*pending, *planned))
+        return all(board.places(name) and len(board.primaries(name)) >= len(before.primaries(name)) for name in names)
 
-    return has_started
+    return build_completion_check(before, related, has_started)
 
 
 def _list_active(board: Board) -> set[str]:

@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.pending_operations import find_pending_operations
 from hashell.client.transient_attributes import find_unwritten_attributes, read_longest_dampening
 from hashell.client.transition_progress import Deadline, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
@@ -190,6 +191,37 @@ def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[
         return is_placed and not board.partial and not find_unmet_goals(Cib(cib), board, goals)
 
     return has_arrived
+
+
+def build_completion_check(
+    before: Board, related: Collection[str], is_reached: Callable[[Board], bool]
+) -> Callable[[_Element], bool]:
+    """Return a test of whether a CIB shows a finished change, in a cluster that another resource keeps busy.
+
+    That resource had failed `before` the change and has failed again, so the DC may never become idle. The change has
+    finished if `is_reached` accepts the status, and no action is left for the `related` resources.
+    """
+    failing = {base_name(each.resource) for each in before.failures}.difference(related)
+
+    def is_complete(cib: _Element) -> bool:
+        if not failing:
+            return False
+        board = build_board(cib)
+        failed_again = {base_name(each.resource) for each in {*board.failures} - {*before.failures}}
+        if board.partial or failing.isdisjoint(failed_again):
+            return False
+        return is_reached(board) and not has_actions_left(cib, related)
+
+    return is_complete
+
+
+def has_actions_left(cib: _Element, names: Collection[str]) -> bool:
+    """Return whether an action is pending or planned for any of the named resources."""
+    from hashell.status.simulation.plan import plan_of
+
+    pending = [each.resource for each in find_pending_operations(cib)]
+    planned = [change.id for change in plan_of(cib).possible]
+    return any(base_name(name) in names for name in (*pending, *planned))
 
 
 class _Wait:

@@ -12,11 +12,15 @@ from hashell.client.sources import FileSource
 from hashell.grammar.edit.meta_attributes import set_meta
 from hashell.grammar.edit.relocation import ban, prefer, remove_constraints
 from hashell.grammar.editable_cib import Cib
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.hints import commands_in
-from hashell.model.text.xml_format import pretty
+from hashell.model.text.xml_format import parse, pretty
 from hashell.operations.move import Move
+from hashell.operations.wait import build_completion_check
+from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.plan import plan_of
+from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.clusters import cluster
 
 
@@ -110,10 +114,46 @@ async def test_who_does_not_wait_leaves_the_constraint_until_the_resource_is_the
     await move.roll_back()
     assert constraints(place) == [("cli-prefer-db", "node1")]
 
-    arrived = to(place, "db", "node2")
-    await arrived.begin()
-    await arrived.leave()
-    assert constraints(place) == []
+
+@pytest.mark.parametrize(
+    ("db", "ip", "is_finished"),
+    [
+        (ran("db"), ran("ip"), True),
+        (ran("db"), ran("ip", "stop"), False),
+        (ran("db"), under_way("ip", "start"), False),
+        (under_way("db", "start"), ran("ip", "stop"), False),
+        (ran("db", "stop"), ran("ip", "stop"), False),
+    ],
+    ids=["finished", "dependent-planned", "dependent-pending", "pending", "planned"],
+)
+@pytest.mark.parametrize(
+    "link",
+    [
+        '<rsc_order id="link" first="db" then="ip"/>',
+        '<rsc_colocation id="link" rsc="ip" with-rsc="db" score="INFINITY"/>',
+        '<rsc_colocation id="link" rsc="ip" with-rsc="db" score="1000"/>',
+    ],
+    ids=["order", "colocation", "optional-colocation"],
+)
+async def test_a_move_finishes_with_its_dependents_while_another_resource_keeps_failing(
+    place: CibFile, link: str, db: str, ip: str, is_finished: bool
+) -> None:
+    resources = "".join(primitive(name, resource_stickiness="100") for name in ("db", "ip", "loop"))
+    failing = ran("loop", "start", 1)
+    origin = parse(cib(resources, link, nodes=2, states=state(1, ran("db"), ran("ip"), failing) + state(2)))
+    place.path.write_text(pretty(origin))
+    board = build_board(origin)
+    before = replace(board, failures=tuple(replace(each, when=each.when - 10) for each in board.failures))
+    move = to(place, "db", "n2")
+    await move.begin()
+
+    now = parse(place.path.read_text())
+    states = state(1, ran("db", "stop"), ran("ip", "stop"), failing) + state(2, db, ip)
+    now.replace(now.findall("status")[0], parse(f"<status>{states}</status>"))
+    place.path.write_text(pretty(now))
+    assert build_completion_check(before, move.related, move.has_arrived)(now) is is_finished
+    await move.leave()
+    assert constraints(place) == ([] if is_finished else [("cli-prefer-db", "n2")])
 
 
 async def test_a_slow_stop_does_not_throw_the_move_away(place: CibFile) -> None:

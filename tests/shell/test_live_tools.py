@@ -306,7 +306,7 @@ def test_restart_leaves_the_configuration_as_it_was() -> None:
     assert run("configure", "show").out == before and "running on" in run("resource", "locate", "p").out
 
 
-def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path) -> None:
+def test_a_restart_or_a_move_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path) -> None:
     """Each monitor of `loop` times out, so the DC never becomes idle."""
     monitors = "op monitor interval=0 timeout=20s op monitor interval=10s timeout=500ms"
     loop = f"primitive loop ocf:pacemaker:Dummy params state={cluster}/loop.state op_sleep=1 {monitors}"
@@ -319,6 +319,10 @@ def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path
             result = run(*options, "resource", "restart", "p")
             assert result.code == 0 and "settled" not in result.out, result
             assert state.exists() and "before" not in state.read_text()
+            goal = other("p")
+            result = run(*options, "resource", "move", "p", goal)
+            assert result.code == 0 and goal in run("resource", "locate", "p").out, result
+            assert "cli-prefer-p" not in run("configure", "show").out
     finally:
         assert run("-w", "-y", "resource", "delete", "loop").code == 0
 

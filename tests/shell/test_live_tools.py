@@ -14,6 +14,7 @@ from unittest.mock import AsyncMock, patch
 import pytest
 
 from hashell.cli import main
+from hashell.model.hints import commands_in
 from hashell.model.release import VERSION
 from hashell.model.votes import Votes
 from hashell.shell.session import Session
@@ -325,6 +326,22 @@ def test_a_restart_or_a_move_is_not_delayed_by_a_resource_that_keeps_failing(clu
             assert "cli-prefer-p" not in run("configure", "show").out
     finally:
         assert run("-w", "-y", "resource", "delete", "loop").code == 0
+
+
+def test_moving_a_resource_to_where_its_start_failed_warns_with_a_remedy(cluster: Path) -> None:
+    directory = cluster / "missing"
+    assert run("-w", "configure", "primitive", "bad", "ocf:pacemaker:Dummy", "params", f"state={directory}/s").code == 1
+    try:
+        moved = run("resource", "move", "bad", "node2")
+        [warning] = [line for line in moved.err.splitlines() if line.startswith("warning")]
+        assert moved.code == 0
+        directory.mkdir()
+        assert run("-w", *commands_in(warning)[-1].removeprefix("hashell ").split()).code == 0
+        assert "node2" in run("resource", "locate", "bad").out
+        assert run("-w", "resource", "stop", "bad").code == 0
+        assert "warning" not in run("resource", "move", "bad", "node2").err
+    finally:
+        assert run("-w", "-y", "resource", "delete", "bad").code == 0
 
 
 def test_a_restart_starts_what_does_not_run() -> None:

@@ -7,9 +7,12 @@ or the resource would move back. After an interrupt, the move continues and the 
 
 from __future__ import annotations
 
-from hashell.client.diagnostics import failed
+from contextlib import suppress
+
+from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.editable_cib import unknown_node_error
 from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.operations.actions import Action
@@ -46,6 +49,22 @@ def move(session: Session, words: Arguments) -> None:
     run_actions(session, action)
     if is_stopped and not action.keep and not action.lifetime:
         session.note(f"{words[0]} is not running, so the constraint stays and controls where it starts")
+    if is_stopped and action.argument:
+        _warn_of_failures(session, action.subject, action.argument)
+
+
+def _warn_of_failures(session: Session, name: str, node: str) -> None:
+    """Warn if a recorded failure keeps a stopped resource from starting on the node."""
+    from hashell.status.why.resources import explain_resource
+
+    if not session.board().failures:
+        return
+    with suppress(HashellError):  # the move has been committed, so it must not fail here
+        answers = explain_resource(session.cib().root, name, node).answers
+        causes = (cause for answer in answers if answer.question == "not-there" for cause in answer.causes)
+        if cause := next((each for each in causes if each.failed and each.remedy), None):
+            hint = f"{cause.first or 'fix the cause'}, then run `{cause.remedy}`"
+            session.tell(Warned(message=f"{name} cannot start on {node}: {cause.text}", hint=hint))
 
 
 def ban(session: Session, words: Arguments) -> None:

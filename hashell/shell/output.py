@@ -135,10 +135,14 @@ class Output:
 
         `commands` are those that the text suggests without backticks. No command is broken.
         """
-        if self.stdout.isatty():
-            width = _read_width(self.stdout)
-            text = "\n".join(row for line in text.split("\n") for row in _wrap_item(line, width, commands))
-        self._write(self.stdout, text)
+        self._write(self.stdout, self.wrap_report(text, commands))
+
+    def wrap_report(self, text: str, commands: Collection[str] = ()) -> str:
+        """Return a report as `print_report` prints it."""
+        if not self.stdout.isatty():
+            return text
+        width = _read_width(self.stdout)
+        return "\n".join(row for line in text.split("\n") for row in _wrap_item(line, width, commands))
 
     def show_progress(self, message: str) -> None:
         """Replace the progress line on a terminal. An empty message erases it."""

@@ -344,6 +344,19 @@ def test_moving_a_resource_to_where_its_start_failed_warns_with_a_remedy(cluster
         assert run("-w", "-y", "resource", "delete", "bad").code == 0
 
 
+def test_long_results_wrap_between_words_on_a_terminal() -> None:
+    for line in ("resource meta q set description wrapped", "history resource q"):
+        screen = io.StringIO()
+        with (
+            patch.object(screen, "isatty", return_value=True),
+            patch.dict(os.environ, COLUMNS="60", LINES="100000"),
+            contextlib.redirect_stdout(screen),
+        ):
+            assert main(line.split()) == 0
+        rows = screen.getvalue().splitlines()
+        assert len(rows) > 1 and all(len(row) <= 60 or len(row.split()) == 1 for row in rows), rows
+
+
 def test_a_restart_starts_what_does_not_run() -> None:
     assert run("-w", "resource", "stop", "p").code == 0
     result = run("resource", "restart", "p")

@@ -195,7 +195,7 @@ def _pattern(text: str) -> regular_expressions.Pattern:
 
 def _print(session: Session, lines: list[LogLine]) -> None:
     if lines:
-        session.page(redact_configuration("\n".join(map(str, lines))))
+        session.page(session.output.wrap_report(redact_configuration("\n".join(map(str, lines)))))
 
 
 def _check_nodes(found: Records, words: list[str]) -> list[str]:

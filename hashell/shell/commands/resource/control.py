@@ -224,7 +224,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         if pair is not None and holder is not None:
             obscured = any(fnmatchcase(attribute, pattern) for pattern in session.obscure_patterns())
             value = HIDDEN if obscured else redact_pair_value(pair)
-            session.out(
+            session.output.print_report(
                 f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={value}"
             )
     elif verb == "show" and len(words) == 3:

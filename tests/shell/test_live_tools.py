@@ -14,6 +14,7 @@ from unittest.mock import AsyncMock, patch
 import pytest
 
 from hashell.cli import main
+from hashell.model.hints import commands_in
 from hashell.model.release import VERSION
 from hashell.model.votes import Votes
 from hashell.shell.session import Session
@@ -306,7 +307,7 @@ def test_restart_leaves_the_configuration_as_it_was() -> None:
     assert run("configure", "show").out == before and "running on" in run("resource", "locate", "p").out
 
 
-def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path) -> None:
+def test_a_restart_or_a_move_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path) -> None:
     """Each monitor of `loop` times out, so the DC never becomes idle."""
     monitors = "op monitor interval=0 timeout=20s op monitor interval=10s timeout=500ms"
     loop = f"primitive loop ocf:pacemaker:Dummy params state={cluster}/loop.state op_sleep=1 {monitors}"
@@ -319,8 +320,41 @@ def test_a_restart_is_not_delayed_by_a_resource_that_keeps_failing(cluster: Path
             result = run(*options, "resource", "restart", "p")
             assert result.code == 0 and "settled" not in result.out, result
             assert state.exists() and "before" not in state.read_text()
+            goal = other("p")
+            result = run(*options, "resource", "move", "p", goal)
+            assert result.code == 0 and goal in run("resource", "locate", "p").out, result
+            assert "cli-prefer-p" not in run("configure", "show").out
     finally:
         assert run("-w", "-y", "resource", "delete", "loop").code == 0
+
+
+def test_moving_a_resource_to_where_its_start_failed_warns_with_a_remedy(cluster: Path) -> None:
+    directory = cluster / "missing"
+    assert run("-w", "configure", "primitive", "bad", "ocf:pacemaker:Dummy", "params", f"state={directory}/s").code == 1
+    try:
+        moved = run("resource", "move", "bad", "node2")
+        [warning] = [line for line in moved.err.splitlines() if line.startswith("warning")]
+        assert moved.code == 0
+        directory.mkdir()
+        assert run("-w", *commands_in(warning)[-1].removeprefix("hashell ").split()).code == 0
+        assert "node2" in run("resource", "locate", "bad").out
+        assert run("-w", "resource", "stop", "bad").code == 0
+        assert "warning" not in run("resource", "move", "bad", "node2").err
+    finally:
+        assert run("-w", "-y", "resource", "delete", "bad").code == 0
+
+
+def test_long_results_wrap_between_words_on_a_terminal() -> None:
+    for line in ("resource meta q set description wrapped", "history resource q"):
+        screen = io.StringIO()
+        with (
+            patch.object(screen, "isatty", return_value=True),
+            patch.dict(os.environ, COLUMNS="60", LINES="100000"),
+            contextlib.redirect_stdout(screen),
+        ):
+            assert main(line.split()) == 0
+        rows = screen.getvalue().splitlines()
+        assert len(rows) > 1 and all(len(row) <= 60 or len(row.split()) == 1 for row in rows), rows
 
 
 def test_a_restart_starts_what_does_not_run() -> None:

@@ -330,8 +330,17 @@ def _find_failures(timeline: Timeline, states: _ResourceStates) -> Iterator[Trig
         is_expected = (operation.action, operation.rc) == ("monitor", OcfCode.NOT_RUNNING) and states.is_stopped(
             operation
         )
-        if operation.is_failure and not is_expected:
+        if (operation.is_failure and not is_expected) or _leaves_no_node(timeline, operation):
             yield Trigger(operation.when, Kind.FAILED, operation.node, operation.evidence, operation=operation)
+
+
+def _leaves_no_node(timeline: Timeline, probe: Operation) -> bool:
+    """Return whether a probe ruled out its node for a stated reason, while no other node had a better result."""
+    if (probe.action, probe.outcome) != ("probe", "failed") or not probe.reason:
+        return False
+    own = (each for each in timeline.operations if each.resource == probe.resource)
+    nearest = {each.node: each for each in sorted(own, key=lambda each: -abs(each.when - probe.when))}
+    return all(each.outcome == "failed" for each in nearest.values())
 
 
 def _find_quorum_losses(timeline: Timeline) -> Iterator[Trigger]:

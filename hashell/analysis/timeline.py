@@ -175,11 +175,14 @@ class Timeline:
 
     @cached_property
     def ran(self) -> dict[str, float]:
-        """When each resource was last seen running. The DC's log shows that by becoming idle after a start."""
+        """When each resource was last seen running. An idle DC proves a start only on a node whose log is absent."""
         idle = max((line.when for line in self.lines if line.match(EventId.DC_IDLE)), default=0.0)
         starts = [(line, each) for line, each in self.scheduled if each.kind in ("Start", "Move", "Recover", "Restart")]
         seen = [
-            (line.when, base_name(each.subject)) for line, each in starts if line.when <= idle and not each.is_blocked
+            (line.when, base_name(each.subject))
+            for line, each in starts
+            if line.when <= idle and not each.is_blocked
+            if not any(self.covers(word, line.when) for word in each.details.rpartition("->")[2].split())
         ]
         seen += [(each.when, each.resource) for each in self.operations if each.shows_active]
         return {resource: when for when, resource in sorted(seen)}

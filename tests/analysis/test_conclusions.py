@@ -109,6 +109,9 @@ def test_wait_for_quorum_is_an_incident_only_if_it_lasts(
         ([result("probe", "not running", resource="mail"), result("start")], False),
         ([IDLE, f"{SCHEDULER} notice: Actions: Start shop ( n2 )"], False),
         ([f"{SCHEDULER} notice: Actions: Start shop ( n2 )", IDLE], True),
+        ([f"{SCHEDULER} notice: Actions: Start shop ( n1 )", result("probe", "not running"), IDLE], False),
+        (["n1 pengine[8]: notice: LogActions: Start   shop\t(n1)", IDLE], False),
+        ([f"{SCHEDULER} notice: Actions: Start shop ( n1 )", result("start"), IDLE], True),
         ([result("probe", "not running"), result("start", node="n2")], True),
     ],
 )
@@ -156,6 +159,19 @@ def test_stated_reason_is_the_cause_of_a_failure(
     cause = first_cause(document)
     assert list_causes(document) == expected
     assert expected == FAILURE or ("Two routes match" in cause["text"] and not cause["candidates"])
+
+
+@pytest.mark.parametrize("outcome", ["invalid parameter", "not installed"])
+@pytest.mark.parametrize("is_everywhere", [True, False])
+def test_probe_with_a_reason_is_an_incident_if_it_leaves_no_node(
+    outcome: str, is_everywhere: bool, tmp_path: Path
+) -> None:
+    refusal = f"{outcome} (Two routes match)"
+    probes = [result("probe", refusal), result("probe", refusal if is_everywhere else "not running", "n2")]
+    corrected = [result("probe", "not running", "n2"), result("start", node="n2")]
+    document = analyze_log(tmp_path, *(f"00:01 {each}" for each in probes), *(f"00:05 {each}" for each in corrected))
+    assert len(document["incidents"]) == is_everywhere
+    assert not is_everywhere or "Two routes match" in first_cause(document)["text"]
 
 
 def test_stated_reason_is_the_trigger_of_an_interruption(tmp_path: Path) -> None:

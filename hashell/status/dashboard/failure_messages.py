@@ -29,21 +29,12 @@ def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:
         if base_name(f.resource) in names and not f.agent_unavailable:
             found.setdefault((base_name(f.resource), f.operation, f.result, f.reason), []).append(f)
     for (name, operation, result, reason), failures in found.items():
-        nodes = list(dict.fromkeys(f.node for f in failures))
+        nodes = sorted({f.node for f in failures})
         since, last = failure_times(failures)
-        yield Problem(
-            failure_text(
-                operation, name, " ".join(nodes), result, reason, describe_frequency(failures) if last else ""
-            ),
-            f"resource cleanup {name}",
-            advise_on_failure(failures[0]),
-            "resource",
-            name,
-            nodes[0],
-            since,
-            False,
-            last,
-        )
+        frequency = describe_frequency(failures) if last else ""
+        what = failure_text(operation, name, " ".join(nodes), result, reason, frequency)
+        remedy, advice = f"resource cleanup {name}", advise_on_failure(failures[0])
+        yield Problem(what, remedy, advice, "resource", name, nodes[0], since, severe=False, last=last)
 
 
 def describe_frequency(failures: Sequence[FailureView]) -> str:
@@ -69,7 +60,7 @@ def advise_on_failure(failure: FailureView | None) -> str:
         read = f"; its log: {failure.log}"
     elif not failure.reason:
         read = f"; `history resource {name}` shows what was logged"
-    edit = f"; use `configure edit {name}` if its {failure.parameter} is wrong" * bool(failure.parameter)
+    edit = f"; use `configure edit {name}` if its parameter {failure.parameter} is wrong" * bool(failure.parameter)
     return f"; {failure.hint}" * bool(failure.hint) + read + CLEANUP + edit
 
 

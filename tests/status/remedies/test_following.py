@@ -256,7 +256,7 @@ def test_parameter_that_the_agent_blames(begin, editor):
         machine._exit = end
     incident.run("configure primitive new ocf:heartbeat:Dummy params fake=typo op monitor interval=10s")
     editor("typo", "right")
-    incident.follow("if its fake is wrong", "configure edit")
+    incident.follow("if its parameter fake is wrong", "configure edit")
     assert incident.cluster.holders("new")
 
 

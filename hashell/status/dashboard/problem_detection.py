@@ -132,7 +132,7 @@ def _root_causes(board: Board) -> Iterator[Problem]:
         what = "the membership is re-forming or a node is paused: the states shown may be out of date"
         yield Problem(what, "corosync status", _STALLED_RING_ADVICE, since=board.stalled_since)
     if not board.have_quorum:
-        yield _without_quorum(board)
+        yield replace(_without_quorum(board), down=_is_stopped_for_quorum(board) and bool(find_inactive(board)))
     if not board.dc:
         yield Problem("no DC elected: no actions are being scheduled", "corosync status", RING, state=NO_DC)
     for since in (
@@ -154,6 +154,12 @@ def report_no_fence_device(board: Board, meaning: str) -> Iterator[Problem]:
     if board.no_device and board.resources:
         what = f"fencing is enabled but no fence device is configured: {meaning}"
         yield Problem(what, "help Fencing", "; {} explains how to set it up")
+
+
+def _is_stopped_for_quorum(board: Board) -> bool:
+    """Return whether the quorum problem says that everything is stopped, so that no other problem needs to."""
+    is_lost = not board.have_quorum and not board.membership.is_blocked
+    return is_lost and board.no_quorum == "stop" and not any(r.nodes for r in board.resources)
 
 
 def _without_quorum(board: Board) -> Problem:
@@ -221,15 +227,15 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
             yield diagnosis
         else:
             waiting.append(name)
-    if waiting:
+    if waiting and not _is_stopped_for_quorum(board):
         names = abbreviate_names(waiting, _NAMES)
         what = f"{names} is not running" if len(waiting) == 1 else f"{len(waiting)} resources are not running: {names}"
         if len(waiting) > 1 and not any(r.nodes for r in board.resources):
             here = "" if board.have_quorum else " here"  # another partition may be running them
             what = f"nothing is running{here}, but {len(waiting)} resources should be: {names}"
-        if not board.have_quorum and board.no_quorum in ("stop", "freeze"):
-            what += " (no quorum)"
-        yield Problem(what, f"why {waiting[0]}", _WHY, "resource", waiting[0], down=True)
+        is_explained = not board.have_quorum and board.no_quorum in ("stop", "freeze")
+        what, advice = (f"{what} (no quorum)", "; {} shows details") if is_explained else (what, _WHY)
+        yield Problem(what, f"why {waiting[0]}", advice, "resource", waiting[0], down=True)
     for r in board.resources:
         if r.lacks_promoted and not r.next_action:
             where = "on any node" if board.have_quorum else "on any reachable node"
@@ -348,7 +354,7 @@ def _failed_resource_problems(board: Board) -> Iterator[Problem]:
             said = f", {failure.reason}" if failure.reason else ""
             why = f" ({failure.operation}{describe_frequency([failure])}: {failure.result}{said})"
             since, last = failure_times([failure])
-        where = f" on {' '.join(nodes)}" if nodes else ""
+        where = f" on {' '.join(sorted(nodes))}" if nodes else ""
         yield Problem(
             f"resource {name} {'is blocked' if blocked else 'failed'}{where}{why}",
             f"resource cleanup {base_name(name)}",

@@ -221,6 +221,14 @@ def test_lost_quorum_is_the_first_problem_and_gives_its_consequence() -> None:
     assert second.what == "db is not running (no quorum)"
 
 
+def test_outage_for_lack_of_quorum_is_one_problem() -> None:
+    cib = without(cluster(lost=2))
+    cib.set("have-quorum", "0")
+    assert [(each.state, each.remedy) for each in problems_of(seen(cib)) if each.down] == [
+        ("no quorum", "cluster start node2")
+    ]
+
+
 def test_minority_partition_does_not_report_the_others_resources_as_down() -> None:
     cib = dead(cluster(web_on=3), "node2")
     cib.set("have-quorum", "0")
@@ -299,7 +307,7 @@ def test_failure_that_names_a_parameter_suggests_configure_edit() -> None:
     cib.find("status//lrm_rsc_op[@exit-reason]").set("exit-reason", "docroot '/srv/htdocs' is not a folder")
     text = next(problem.text for problem in problems_of(seen(cib)) if problem.subject == "www")
     assert text.endswith(
-        "; fix the cause, then run `resource cleanup www`; use `configure edit www` if its docroot is wrong"
+        "; fix the cause, then run `resource cleanup www`; use `configure edit www` if its parameter docroot is wrong"
     )
 
 

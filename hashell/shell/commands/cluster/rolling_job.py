@@ -30,7 +30,7 @@ from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.shell.session import Session
 from hashell.status.dashboard.board import Board, ResourceView
-from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.problem_detection import NO_QUORUM, problems_of
 
 _SETTLE_SECONDS = 120.0
 _POLL_SECONDS = 0.5
@@ -272,7 +272,7 @@ class WatchedCluster(SessionCluster):
         board = self._session.board()
         # Stopped resources are checked separately (`missing`). The node being worked on gets no exemption here.
         found = problems_of(replace(board, rolling_steps=()))
-        severe = [problem.what for problem in found if problem.severe and not problem.down]
+        severe = [each.what for each in found if each.severe and (not each.down or each.state == NO_QUORUM)]
         return [*severe, *(f"{node.name} is joining" for node in board.nodes if node.state == "pending")]
 
     def services(self) -> frozenset[str]:

@@ -183,9 +183,22 @@ class Explanation:
             found += [f"    | {line}" for line in quotes or answer.output]
             if answer.unread:
                 _append_once(found, f"    not searched: {'; '.join(answer.unread)}")
-            for cause in causes:
+            for cause in _merge_consequences(causes, stated):
                 _write(cause, "  ", found, called, stated)
         return found
+
+
+def _merge_consequences(causes: Sequence[Cause], stated: set[object]) -> Iterator[Cause]:
+    """Yield the causes, with one for all nodes on which a failure that has been stated has the same consequence."""
+    groups: dict[object, list[Cause]] = {}
+    for index, each in enumerate(causes):
+        is_known = each.failure and each.failure.key in stated and " there" in each.text.partition(str(each.failure))[2]
+        groups.setdefault((each.failed, each.text.replace(each.node, "")) if is_known else index, []).append(each)
+    for cause, *others in groups.values():
+        nodes = " ".join(sorted(each.node for each in (cause, *others)))
+        text = cause.text.removeprefix(str(cause.failure))[2:].removeprefix("so ").replace(" there", f" on {nodes}", 1)
+        first, remedy = cause.first.replace(f" on {cause.node}", f" on {nodes}"), f"resource cleanup {cause.failed}"
+        yield replace(cause, text=text, id="", first=first, remedy=cause.remedy and remedy) if others else cause
 
 
 def _append_once(found: list[str], line: str) -> None:

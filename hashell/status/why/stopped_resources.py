@@ -141,7 +141,10 @@ def _combine_node_causes(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
     common = [cause for cause in by_node[0][1] if not cause.node and (cause.kind, cause.id) in shared]
     if common:
         return shortest_first(common)
-    return sorted(shortest_first([causes[0] for _, causes in by_node if causes]), key=_rank_cause)
+    main = shortest_first([causes[0] for _, causes in by_node if causes])
+    if any(cause.failed for cause in main):  # starting a node leaves the failure's cause, and it may have failed there
+        main = [replace(each, remedy="") if each.remedy.startswith("cluster start ") else each for each in main]
+    return sorted(main, key=_rank_cause)
 
 
 def _rank_cause(cause: Cause) -> tuple[bool, bool]:

@@ -11,7 +11,10 @@ from lxml import etree
 from hashell.grammar.edit.nodes import set_transient
 from hashell.shell.command_traits import classify_command
 from hashell.status.dashboard.board_builder import build_board
+from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.simulation.recorder import as_if_down
 from hashell.status.simulation.resulting_cib import cib_after_transition
+from hashell.status.why import explain
 from hashell.status.why.advice import MAX_RUNS
 from hashell.status.why.decisions import SchedulerDecisions
 from hashell.status.why.explanation import LAST_RESORT, Cause, walk
@@ -20,7 +23,7 @@ from hashell.tui.cluster_changes.preview import after_command
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status import incidents
 from tests.status.why.generated import generate_cluster
-from tests.status.why.situations import colocation, location, standby_node
+from tests.status.why.situations import colocation, failcount, failed, location, standby_node
 
 
 def list_causes(root: etree._Element, name: str, node: str = "") -> list[Cause]:
@@ -134,3 +137,26 @@ def test_advice_starts_the_resource_when_the_shell_runs_it(seed: int) -> None:
         for node in {"n1", "n2", "n3"} - build_board(root).places("db").keys():
             set_transient(after, node, "master-db", "1")  # as the agent does after a start
         assert build_board(cib_after_transition(after)).places(name), (name, commands)
+
+
+def fail_everywhere() -> etree._Element:
+    """Return a cluster in which `bad` failed to start on n2 and then on n1, and n3 has been stopped."""
+    history = ran("bad", "stop", more=failed("bad", "start", call=0, reason="broken"))
+    root = etree.fromstring(cib(primitive("bad"), nodes=3, states=state(2, history) + state(1, history) + state(3)))
+    for node in ("n1", "n2"):
+        for name, value in failcount("bad", "start", "INFINITY").items():
+            set_transient(root, node, name, value)
+    return as_if_down(root, ["n3"])
+
+
+def test_start_of_a_node_is_no_remedy_for_a_failure() -> None:
+    assert list_remedies(fail_everywhere(), "bad") == ["resource cleanup bad n1", "resource cleanup bad n2"]
+
+
+def test_failure_on_several_nodes_is_stated_once_with_sorted_nodes() -> None:
+    root = fail_everywhere()
+    lines = explain(root, "bad")
+    (heading,) = (line for line in lines if "start of" in line or "its start" in line)
+    (consequence,) = (line for line in lines if "start-failure-is-fatal" in line)
+    assert all("n1 n2" in text for text in (heading, consequence, problems_of(build_board(root))[0].what))
+    assert sum("resource cleanup" in line for line in lines) == 1

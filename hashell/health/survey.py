@@ -122,7 +122,7 @@ class Survey(Prober):
         query, id, agent = self.context.query, element.get("id", ""), self.context.query.agent(element)
         views = [view for view in self.context.board.resources if view.id.partition(":")[0] == id]
         parents = list(element.iterancestors("group", "clone", "master", "bundle"))
-        is_busy = any(view.pending or view.next_action or view.failed or view.lost for view in views)
+        is_busy = any(v.is_changing or v.pending or v.next_action or v.failed or v.lost for v in views)
         if is_busy or agent.is_fencing or agent.is_remote or any(each.tag == "bundle" for each in parents):
             return
         running = [node for view in views for node in view.nodes]

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from lxml import etree
 
 from hashell.client.host import Host
 from hashell.health import activity, host_checks, node_loss, probe_script
@@ -50,6 +51,23 @@ def test_agent_finds_where_a_resource_really_runs(settle: Settle, tmp_path: Path
     (tmp_path / "node2").touch()
     context = embed(settle(APP), tmp_path, 'test "$1" != monitor || test -e "$HA_RSCTMP" || exit 7')
     assert list_problems(context) == {("activity", "node1", "app"), ("activity", "node2", "app")}
+
+
+@pytest.mark.parametrize("task", ["migrate_to", "start", "stop"])
+def test_resource_with_a_pending_operation_is_not_compared(
+    settle: Settle, cib_file: Path, tmp_path: Path, task: str
+) -> None:
+    connection = settle(APP).connection
+    cib = etree.XML(cib_file.read_bytes())
+    (entry,) = cib.iterfind("status/node_state[@uname='node1']//lrm_resource[@id='app']/lrm_rsc_op")
+    entry.attrib.update({"operation": task, "operation_key": f"app_{task}_0", "op-status": "-1", "rc-code": "193"})
+    entry.attrib.update({"call-id": "-1", "migrate_source": "node1", "migrate_target": "node2"})
+    entry.set("transition-magic", f"-1:193;{entry.get('transition-key')}")
+    cib_file.write_bytes(etree.tostring(cib))
+    context = Context(connection, Scope())
+    (tmp_path / "node2").touch()
+    assert not list_problems(embed(context, tmp_path, 'test "$1" != monitor || test -e "$HA_RSCTMP" || exit 7'))
+    assert State.OK not in {check.state for check in context.results}
 
 
 def test_agent_that_sees_the_whole_host_raises_no_alarm_on_embedded_nodes(settle: Settle, tmp_path: Path) -> None:

@@ -142,6 +142,11 @@ class ResourceView:
         return "Lost" if self.lost else f"was {self.role}" if before else self.role
 
     @property
+    def is_changing(self) -> bool:
+        """Whether the resource is starting, stopping, migrating or changing its role. `pending` is then empty."""
+        return self.role in _UNDER_WAY
+
+    @property
     def serves(self) -> bool:
         """Whether the resource is fully started and neither lost nor failed."""
         return bool(self.nodes) and not self.lost and not self.failed and self.role not in _NOT_UP
@@ -385,7 +390,7 @@ class Board:
 
     def is_busy(self, name: str) -> bool:
         """Return whether the resource or one of its descendants is changing state."""
-        return any(view.role in _UNDER_WAY for view in self._inside(name))
+        return any(view.is_changing for view in self._inside(name))
 
     def _inside(self, name: str) -> list[ResourceView]:
         names = {part for whole in self.resources if whole.id == name for part in self.parts(whole)}

@@ -56,6 +56,13 @@ def test_lifetime_becomes_a_rule(hashell: Hashell) -> None:
     assert "rule #uname eq node1 and date lt" in hashell("configure", "show", "cli-prefer-a").out
 
 
+@pytest.mark.parametrize(("word", "is_typo"), [("nod2", True), ("10min", False)])
+def test_lifetime_is_explained_unless_the_word_resembles_a_node(hashell: Hashell, word: str, is_typo: bool) -> None:
+    result = hashell("resource", "move", "a", word)
+    assert result.code != 0 and "node2" in result.err
+    assert ("PT10M" in result.err) != is_typo
+
+
 @pytest.mark.parametrize("words", [(), ("node3", "force")])
 def test_moving_a_promotable_clone_bans_only_its_promoted_role(
     hashell: Hashell, cib_file: Path, words: tuple[str, ...]

@@ -11,7 +11,7 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.editable_cib import unknown_node_error
 from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
-from hashell.model.text.node_names import unknown_node_hint
+from hashell.model.text.node_names import suggest_node, unknown_node_hint
 from hashell.operations.actions import Action
 from hashell.operations.wait import StillBusy
 from hashell.shell.command_options import Arguments
@@ -36,7 +36,7 @@ def parse_placement(session: Session, verb: str, words: Arguments) -> Action:
             action = replace(action, lifetime=word)
         else:
             hint = f"if you meant a lifetime, use a form like PT10M (ten minutes); {unknown_node_hint(word, nodes)}"
-            raise unknown_node_error(word, hint)
+            raise unknown_node_error(word, suggest_node(word, nodes) or hint)
     return action
 
 

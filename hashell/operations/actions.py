@@ -18,6 +18,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation.duplicates import read_duplicates
+from hashell.model.result_codes import ExecStatus
 from hashell.operations.goals import Goal, State
 
 if TYPE_CHECKING:
@@ -148,6 +149,8 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
         board = build_board(cib.root)
         primaries, places = board.primaries(name), list(board.places(name))
         origins = primaries or places
+        if origins == [node] and (target := _find_migration_target(cib.root, name, node)):
+            origins = [target]  # the migration finishes first, and the resource then returns
     request = MoveRequest(action, origins, bool(primaries))
     _require_current_target(cib, action, primaries, places)
     if not node and not origins:
@@ -169,6 +172,13 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
             reason="ambiguous-target",
         )
     return request
+
+
+def _find_migration_target(cib: _Element, name: str, source: str) -> str:
+    """Return the node to which a resource is migrating from `source`, or ""."""
+    entries = "status/node_state[@uname=$source]//lrm_resource[@id=$name]/lrm_rsc_op[@operation='migrate_to']"
+    targets = cib.xpath(f"{entries}[@op-status='{ExecStatus.PENDING.value}']/@migrate_target", source=source, name=name)
+    return str(targets[0]) if targets else ""
 
 
 def _require_current_target(cib: Cib, action: Action, primaries: list[str], places: list[str]) -> None:

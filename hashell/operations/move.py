@@ -204,6 +204,20 @@ def _constraints(cib: Cib) -> dict[str, Element]:
     return {name: element for name, element in found.items() if name.startswith(("cli-prefer-", "cli-ban-"))}
 
 
+def _warn_of_restart(before: Board, after: Board, move: Move) -> list[Diagnostic]:
+    """Return a warning for each moved resource whose live migration has failed between two states."""
+    known = {(failure.key, failure.when) for failure in before.failures}
+    return [
+        Warned(
+            message=f"the live migration of {failure.resource} failed, so it was restarted",
+            hint=f"`history resource {failure.resource}` shows what was logged",
+        )
+        for failure in after.failures
+        if failure.operation in ("migrate_to", "migrate_from")
+        if (failure.key, failure.when) not in known and failure.resource in move.related
+    ]
+
+
 def move_and_wait(context: Context, request: MoveRequest, seconds: float | None) -> bool:
     """Move a running resource by adding a location constraint, and wait until the move has finished.
 
@@ -232,6 +246,8 @@ def move_and_wait(context: Context, request: MoveRequest, seconds: float | None)
     except KeyboardInterrupt:
         context.tell(*context.run(move.leave()))
         raise
+    if baseline is not None:
+        context.tell(*_warn_of_restart(baseline.board, context.run(read_board(context.cluster())), move))
     context.tell(*messages)
     context.has_waited = code is ExitCode.OK
     return move.holds

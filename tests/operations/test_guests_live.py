@@ -1,4 +1,4 @@
-"""Every front end checks the node to which a change would move a libvirt guest."""
+"""Moves of a libvirt guest: every front end checks the target, and a move reports what became of the migration."""
 
 from __future__ import annotations
 
@@ -14,19 +14,21 @@ from hashell import api
 from hashell.cli import main
 from hashell.client.connection import Connection
 from hashell.health.context import Context
-from hashell.operations.actions import Action
+from hashell.operations.actions import Action, prepare_move
 from hashell.operations.harm import Risk
 from hashell.operations.runner import find_action_risks
 from hashell.shell.session import Session
 from hashell.tui.cluster_changes.preview import planned_action, preview_change
 from tests.operations.test_runner_live import source_of
 from tests.server.harness import Site, served_cluster
+from tests.support.patience import wait_until
 
 AGENT = """#!/bin/sh
 case $1 in
 meta-data) echo '<resource-agent name="VirtualDomain"><parameters/><actions/></resource-agent>';;
 start|migrate_from) touch "$HA_RSCTMP/guest";;
-stop|migrate_to) rm -f "$HA_RSCTMP/guest";;
+stop) rm -f "$HA_RSCTMP/guest";;
+migrate_to) while test -e "$0.stalls"; do sleep 0.1; done; test ! -e "$0.fails" && rm "$HA_RSCTMP/guest";;
 monitor) test -e "$HA_RSCTMP/guest" || exit 7;;
 esac
 """
@@ -109,3 +111,24 @@ def test_shell_leaves_the_guest_if_the_user_declines_and_moves_it_for_a_script(
     assert [CAUSE in question for question in questions] == [True]
     assert CAUSE in capsys.readouterr().err
     site.shell("resource", "move", "guest", "node1")
+
+
+def test_a_guest_can_be_moved_back_during_its_migration(site: Site) -> None:
+    stalls = site.cluster.base / "resource.d/test/VirtualDomain.stalls"
+    stalls.touch()
+    site.shell("resource", "move", "guest", "node3", "--keep")
+    wait_until(lambda: "Migrating" in site.shell("status"), "the migration")
+    with contextlib.closing(Connection(place=lambda: source_of(site))) as connection:
+        assert prepare_move(connection.cib(), Action("move", "guest", "node1")).origins == ["node3"]
+    stalls.unlink()
+    site.shell("-w", "resource", "clear", "guest")
+
+
+def test_a_move_warns_if_it_has_restarted_the_guest(
+    site: Site, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    target = "node1" if "node3" in site.shell("resource", "locate", "guest") else "node3"
+    (site.cluster.base / "resource.d/test/VirtualDomain.fails").touch()
+    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(site.cluster.base))
+    assert not main(["resource", "move", "guest", target])
+    assert "restarted" in capsys.readouterr().err

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.agenttools.errors import ToolError
 from hashell.lightclass import dataclass
-from hashell.model.drbd_events import SAFE_QUORUM, list_objects
+from hashell.model.drbd_events import has_safe_quorum, list_objects
 
 _PROC = Path("/proc/drbd")
 _DEVICE = re.compile(r"^ *(\d+): cs:(\S+) ro:(\w+)/\S+ ds:(\w+)/(\w+)", re.MULTILINE)
@@ -89,7 +89,7 @@ def parse_events(text: str, peer: str, up_to_date: str = "", settings: str = "")
         is_connected=states == {"Connected"},
         is_in_sync=is_in_sync,
         has_all_replicas=is_in_sync and peer not in ("", *replicas) and replicas <= _parse_node_mask(up_to_date),
-        may_be_stale=len(connections) > 1 and not re.search(rf"^\s*quorum\s+({SAFE_QUORUM});", settings, re.MULTILINE),
+        may_be_stale=len(connections) > 1 and not has_safe_quorum(settings),
     )
 
 

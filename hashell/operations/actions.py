@@ -19,6 +19,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.result_codes import ExecStatus
+from hashell.model.text.xml_format import xpath_literal
 from hashell.operations.goals import Goal, State
 
 if TYPE_CHECKING:
@@ -176,9 +177,9 @@ def prepare_move(cib: Cib, action: Action) -> MoveRequest:
 
 def _find_migration_target(cib: _Element, name: str, source: str) -> str:
     """Return the node to which a resource is migrating from `source`, or ""."""
-    entries = "status/node_state[@uname=$source]//lrm_resource[@id=$name]/lrm_rsc_op[@operation='migrate_to']"
-    targets = cib.xpath(f"{entries}[@op-status='{ExecStatus.PENDING.value}']/@migrate_target", source=source, name=name)
-    return str(targets[0]) if targets else ""
+    history = f"status/node_state[@uname={xpath_literal(source)}]//lrm_resource[@id={xpath_literal(name)}]"
+    entry = cib.find(f"{history}/lrm_rsc_op[@operation='migrate_to'][@op-status='{ExecStatus.PENDING.value}']")
+    return entry.get("migrate_target", "") if entry is not None else ""
 
 
 def _require_current_target(cib: Cib, action: Action, primaries: list[str], places: list[str]) -> None:

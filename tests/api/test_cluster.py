@@ -48,7 +48,8 @@ def test_unknown_names_are_errors(site: api.Cluster, action: str) -> None:
 
 
 def test_a_requested_stop_is_not_blamed_on_the_nodes(site: api.Cluster) -> None:
-    assert [step.text for step in site.plan_action("stop", "www").steps] == ["stop www (node1)"]
+    (step,) = site.plan_action("stop", "www").steps
+    assert step.text.startswith("stop www (node1)") and "target-role" in step.text
 
 
 @pytest.mark.parametrize("action", ["restart", "stop", "move"])

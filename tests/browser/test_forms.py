@@ -86,7 +86,8 @@ def test_a_new_resource_is_validated_planned_and_started(site, console):
 def test_a_ticket_is_granted_and_revoked_and_a_deletion_is_rolled_back(site, console):
     site.load("primitive report ocf:pacemaker:Dummy\nrsc_ticket report-at-a site-a: report", wait=False)
     expect(console.row("report")).to_contain_text("Stopped")
-    console.button("Grant…").click()
+    expect(console.button("Grant…")).to_have_count(2)  # as the problem's remedy, and in the ticket's row
+    console.button("Grant…").first.click()
     expect(console.plan).to_contain_text("both sites")
     console.confirm()
     expect(console.row("report")).to_contain_text("Started")

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
+from lxml.etree import _Element
+
 from hashell.grammar.edit.meta_attributes import find_overriding_members
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
@@ -10,6 +14,9 @@ from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
 from hashell.operations.commit import commit_edit
 from hashell.operations.runner import Runner
 from hashell.shell.session import Session
+
+#: Judges an edit by the CIB before and after it, and raises HashellError to refuse it.
+Check = Callable[[_Element, _Element], None]
 
 
 def run(verb: str, session: Session, words: list[str]) -> None:
@@ -83,26 +90,39 @@ def _ask_about_members(session: Session, action: Action) -> Action:
     return replace(action, override=not against or session.ask(question))
 
 
-def apply_edit(session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True) -> Cib:
+def apply_edit(
+    session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True, check: Check | None = None
+) -> Cib:
     """Confirm the risks of a CIB edit, commit it, and return the new CIB. Raises HashellError."""
-    confirm_edit(session, edit, outage=outage, in_scripts=in_scripts)
+    confirm_edit(session, edit, outage=outage, in_scripts=in_scripts, check=check)
     return commit_edit(session, edit)
 
 
 def confirm_edit(
-    session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True, transient: bool = False
+    session: Session,
+    edit: Edit,
+    *,
+    outage: bool = False,
+    in_scripts: bool = True,
+    transient: bool = False,
+    check: Check | None = None,
 ) -> None:
     """Confirm the risks of a CIB edit. With `outage`, it is also a risk that a resource is left without a node.
 
-    Set `transient` if the edit stands for a change of a status attribute, which may be a data record too.
+    Set `transient` if the edit stands for a change of a status attribute, which may be a data record too. `check`
+    is called first, with the CIB before and after the edit.
     """
+    if not (session.checks_risks or check):
+        return
+    before = session.cib().root
+    after = edit_copy(before, edit)
+    if check:
+        check(before, after)
     if session.checks_risks:
         from hashell.authoring.record_keeping import check_overrides
         from hashell.operations.harm import Risk
         from hashell.operations.risks import find_risks
 
-        before = session.cib().root
-        after = edit_copy(before, edit)
         risks = find_risks(before, after, session.cluster().source, outage=outage)
         if transient:
             risks += map(Risk.of_data_loss, check_overrides(before, after, transient=True))

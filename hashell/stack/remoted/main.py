@@ -44,7 +44,7 @@ def main(argv: list[str] | None = None) -> int:
 def _serve(file: str) -> int:
     from hashell.stack.supervisor.preloading import freeze_heap, import_daemons
 
-    import_daemons(["hashell.stack.remoted.startup", "hashell.ra.systemd_jobs"])
+    import_daemons(["hashell.stack.remoted.startup", "hashell.ra.systemd_jobs", "hashell.ra.systemd_agent_stops"])
     from hashell.stack.remoted.startup import serve
 
     freeze_heap()

@@ -95,7 +95,7 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         privileged=True,
         priority=-10,
         services=("lrmd",),
-        first_use=("hashell.ra.systemd_jobs",),
+        first_use=("hashell.ra.systemd_jobs", "hashell.ra.systemd_agent_stops"),
     ),
     DaemonSpec(
         "attrd",

@@ -20,7 +20,7 @@ STARTS = {
 from hashell.stack import hashelld
 from hashell.stack.supervisor import node_process
 hashelld.load_daemons((*hashelld.DAEMONS, hashelld.QDEVICE, hashelld.TICKLE))""",
-    "hashell-remoted": "import hashell.stack.remoted.startup, hashell.ra.systemd_jobs",
+    "hashell-remoted": "import hashell.stack.remoted.startup, hashell.ra.systemd_jobs, hashell.ra.systemd_agent_stops",
 }
 
 

@@ -403,7 +403,7 @@ async def test_invalid_configuration_cannot_be_committed(tmp_path: Path) -> None
         becomes(path, "</constraints>", theirs)
         await until(pilot, lambda: bool(screen.desk.picture.text("friend")))
         await press(pilot, "ctrl+s")
-        await until(pilot, lambda: "friend: with-rsc names db" in said(app.screen, "review-text"))
+        await until(pilot, lambda: "friend: resource db does not exist" in said(app.screen, "review-text"))
         await press(pilot, "y")
         await until(pilot, lambda: "Invalid configuration" in said(app.screen, "review-state"))
         assert isinstance(app.screen, Review) and "key d on friend" in said(app.screen, "review-state")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fnmatch import fnmatchcase
+from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned, failed
@@ -12,7 +13,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import HIDDEN, redact_pair_value
-from hashell.operations.actions import Action, Edit, edit_copy, require_known
+from hashell.operations.actions import Action, require_known
 from hashell.operations.goals import Goal, State
 from hashell.shell.commands.actions import apply_edit, run_actions
 from hashell.shell.diagnostics import usage_error
@@ -212,10 +213,9 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         def work(cib: Cib) -> None:
             nvpairs.set_parameter(cib, name, attribute, words[3], tag=tag)
 
-        if tag == "instance_attributes":
-            _check_parameter(session, name, work)
+        check = partial(_check_parameter, session, name) if tag == "instance_attributes" else None
         # A resource that fits on no node stops, which the user may not expect.
-        cib = apply_edit(session, work, outage=tag == "utilization")
+        cib = apply_edit(session, work, outage=tag == "utilization", check=check)
         _warn_of_misread_values(session, cib, name)
         if tag != "utilization":
             session.goals.append(Goal(name, State.CONFIGURED))
@@ -246,7 +246,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         raise usage_error("resource", f"{label} RESOURCE set NAME VALUE | show NAME | delete NAME", given=len(words))
 
 
-def _check_parameter(session: Session, name: str, edit: Edit) -> None:
+def _check_parameter(session: Session, name: str, before: _Element, after: _Element) -> None:
     """Report an impossible value or an unknown node that an edit gives a resource, as a commit would.
 
     Raises HashellError for such a value in strict mode, or if the user at a terminal does not insist on it.
@@ -261,8 +261,7 @@ def _check_parameter(session: Session, name: str, edit: Edit) -> None:
         element = config.resource(name)
         return [*find_impossible_values(config, element), *check_node_lists(config, [element])]
 
-    before = session.cib().root
-    found = check(edit_copy(before, edit))
+    found = check(after)
     old = check(before) if found else []
     for each in (each for each in found if each not in old):
         if not (isinstance(each, ImpossibleValue) and session.refuses_impossible_values) or session.options.force:

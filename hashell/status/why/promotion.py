@@ -27,7 +27,7 @@ from hashell.status.why.bans import (
     rule_causes,
     ticket_cause,
 )
-from hashell.status.why.colocations import constraint_remedy, locate_partner
+from hashell.status.why.colocations import assigned_node_names, constraint_remedy, locate_partner
 from hashell.status.why.explanation import Answer, Cause, Goal
 from hashell.status.why.unavailable_nodes import node_causes
 
@@ -130,7 +130,8 @@ def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource, node: N
         if written.other is not None and written.node is node and written.value:
             source = f"a colocation with {written.other.id}, which {locate_partner(case, rsc, written, node)}"
             text = f"{format_points(clip(written.value))} for the promoted role, from {source}"
-            add(written.kind, written.id, written.value, text)
+            deeper = () if assigned_node_names(written.other) else case.stopped_causes(written.other)[:3]
+            add(written.kind, written.id, written.value, text, deeper)
     return found
 
 

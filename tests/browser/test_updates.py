@@ -138,8 +138,9 @@ def test_a_node_loss_appears_as_a_problem_and_in_the_timeline(site, console):
     expect(page.locator("#problems")).not_to_contain_text("`")
     console.audit("node-loss")
     console.go_to("Timeline")
-    episode = page.get_by_role("article").first
-    expect(episode.get_by_role("img", name="Incident")).to_be_visible()
+    # The list of current replicas can change before the fencing, which is then a later episode of its own.
+    episode = page.get_by_role("article").filter(has=page.get_by_role("img", name="Incident")).first
+    expect(episode).to_contain_text("node3")
     console.audit("timeline")
     # The filter finds an event even if the episode is long enough to be folded.
     page.get_by_label("Filter events").fill("fencing node3")

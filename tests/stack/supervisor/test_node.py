@@ -97,7 +97,7 @@ class Node:
     def idle(self) -> list[int]:
         """Return the process ids of the running idle daemons."""
         pids = [int(path.suffix[1:]) for path in self.settings.run_dir.glob("idle.*")]
-        return sorted(pid for pid in pids if Path("/proc", str(pid), "environ").exists() and _alive(pid))
+        return sorted(pid for pid in pids if os.path.exists(f"/proc/{pid}/environ") and _alive(pid))
 
 
 def _alive(pid: int) -> bool:

@@ -100,6 +100,7 @@ def test_restart_replaces_an_outdated_nodelist(hashell: Hashell, cluster: Embedd
 
 def test_waiting_for_a_cleanup_or_refresh_gives_one_result(hashell: Hashell, web) -> None:
     assert hashell("-w", "resource", "failcount", "web", "set", "node2", "1").code == 0
+    wait_until(lambda: "fail-count=1" in hashell("status", "failcounts").out, "the count in the CIB", timeout=60)
     for verb in ("cleanup", "refresh"):
         result = hashell("-w", "resource", verb, "web")
         (line,) = (result.out + result.err).splitlines()

@@ -5,31 +5,26 @@ All checks run before anything is written, and existing files are backed up.
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
-from hashell.client.host import (
-    Host,
-    is_local_address,
-    last_line,
-    local_hostname,
-    parse_ssh_host,
-    read_local_conf,
-    this_host,
-)
+from hashell.client.host import Host, last_line, local_hostname, parse_ssh_host, read_local_conf, this_host
 from hashell.deploy import node_control
 from hashell.deploy.backups import archive_cib_directory, back_up_file
+from hashell.deploy.cluster_join import wait_for_vote
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.authkey import generate_key
 from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.quorum_device import server_setup_step, strip_login
 from hashell.deploy.corosync.second_link import CAVEAT, find_unused_network
-from hashell.deploy.corosync.token_timeout import choose_initial_token
+from hashell.deploy.corosync.token_timeout import can_have_lease, choose_initial_token
 from hashell.deploy.host_setup import ssh_keys
-from hashell.deploy.host_setup.addresses import address_in_same_subnet, check_address_free, find_local_address
+from hashell.deploy.host_setup.addresses import find_local_address, resolve_address
+from hashell.deploy.host_setup.latency import choose_token_timeout, measure_latency
 from hashell.deploy.host_setup.system import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.node_control import is_cluster_running
@@ -40,6 +35,7 @@ from hashell.deploy.sbd.setup import Setup
 from hashell.deploy.setup_options import Options
 from hashell.deploy.setup_plan import Plan, Step, note_step
 from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.decoding import encode_text
 from hashell.settings import NodeSettings
@@ -47,8 +43,12 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.timing import SAFE_TOKEN_MS, totem_timing_lines
+from hashell.stack.limited_reads import read_text
 from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
 from hashell.stack.supervisor.startup_checks import running_pid
+
+if TYPE_CHECKING:
+    from hashell.deploy.prerequisites import Survey
 
 # -- checks ------------------------------------------------------------------------------------------------------
 
@@ -85,111 +85,60 @@ def own_addresses(options: Options) -> list[str]:
 
 
 def is_already_created(old: CorosyncText, options: Options) -> bool:
-    """Return whether the existing corosync.conf has the requested cluster name, local addresses and hosts."""
+    """Return whether the existing corosync.conf has the requested cluster name, local addresses, hosts and voters."""
     links = old.links().values()
-    known = {*old.names(), *(address for of_link in links for address in of_link.values())}
     own = [of_link.get(local_hostname(), "") for of_link in links]
-    if options.hosts and len(options.addresses) < 2:
+    if (options.hosts or options.voters) and len(options.addresses) < 2:
         own = own[:1]  # the user may have accepted a second link
     return (
         old.cluster == options.cluster
         and own == own_addresses(options)
-        and known.issuperset(parse_ssh_host(word).name for word in options.hosts)
+        and all(_find_node(old, word) for word in options.hosts)
+        and all(_find_node(old, word) in old.voters() for word in options.voters)
     )
 
 
-def prepare_other_hosts(progress: ProgressCallback, options: Options) -> list[Host]:
-    """Return the requested hosts without duplicates or the local host, and ensure ssh access. Raises HashellError."""
-    found: dict[str, Host] = {}
-    for host in map(parse_ssh_host, options.hosts):
-        if host.name == local_hostname() or is_local_address(host.name):
-            note(
-                progress,
-                f"{host.name} is the local host, which is always included in the new cluster and need not be listed",
-            )
-            continue
-        try:
-            found.setdefault(socket.gethostbyname(host.name), host)
-        except OSError:
-            found.setdefault(host.name, host)
-    return [ssh_keys.reach(progress, host, terminal=options.terminal) for host in found.values()]
+def _find_node(text: CorosyncText, word: str) -> str:
+    """Return the name of the node that HOST or USER@HOST identifies in a corosync.conf, or ""."""
+    host = parse_ssh_host(word).name
+    if host in text.names():
+        return host
+    owners = {address: name for of_link in text.links().values() for name, address in of_link.items()}
+    return owners.get(host) or owners.get(resolve_address(host), "")
 
 
-def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
-    """Choose the nodes' addresses for a new cluster, and return one name-to-address mapping per Corosync link.
-
-    `addresses` has this host's address for each link. Each of the other `hosts` uses its address in the same subnet.
-
-    `named` maps those hosts' node names, in the same order, to the addresses that the names resolve to. A host outside
-    the subnet of link 0 uses that address. A host outside the subnet of any other link causes HashellError.
-    """
-    links = []
-    for number, own in enumerate(addresses):
-        link = {local_hostname(): own}
-        for (name, address), host in zip(named.items(), hosts):
-            beside = address_in_same_subnet(own, host)
-            if not beside and number:
-                raise failed(
-                    f"{name} has no address in the network of {own}, this host's address on Corosync link {number}",
-                    f"omit that link, or give {name} an address in that network",
-                    reason="wrong-network",
-                )
-            link[name] = beside or address
-        links.append(link)
-    return links
+def read_unfinished(options: Options) -> CorosyncText | None:
+    """Return the corosync.conf with which an interrupted `cluster init` began to create this very cluster, if any."""
+    try:
+        text = CorosyncText(read_text(_locate_unfinished()))
+        named = {local_hostname(), *(_find_node(text, word) for word in (*options.hosts, *options.voters))}
+        return text if not options.stage and is_already_created(text, options) and named == {*text.names()} else None
+    except (OSError, HashellError):
+        return None
 
 
-def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
-    """Return the node name and address of each host. Raises HashellError if one cannot become a node."""
-    nodes = {}
-    taken = {local_hostname(): "this host"}
-    for host in hosts:
-        result = host.run("hostname -s; command -v hashelld >/dev/null")
-        if result.returncode:
-            raise failed(
-                f"{host.name}: hashelld not found in the PATH of ssh sessions",
-                "install hashell there, or use --install",
-                reason="not-installed",
-            )
-        name = result.stdout.decode().strip() or host.name
-        if name in taken:
-            raise failed(
-                f"{host.name} has the same host name ({name}) as {taken[name]}; node names must be unique",
-                f"on {host.name}: hostnamectl set-hostname NAME",
-                reason="node-exists",
-            )
-        taken[name] = host.name
-        try:
-            family = socket.AF_INET6 if ipv6 else socket.AF_INET
-            nodes[name] = str(socket.getaddrinfo(host.name, None, family, socket.SOCK_DGRAM)[0][4][0])
-        except OSError as error:
-            raise failed(
-                f"cannot resolve {host.name}: {error.strerror}", "add it to /etc/hosts", reason="no-address"
-            ) from None
-        if (other := conf_updates.read_cluster_conf(host)) is not None:
-            raise failed(
-                f"{host.name} is in cluster {other.cluster} already",
-                f"remove it from that cluster first: cluster remove {name}",
-                reason="already-in-cluster",
-            )
-    return nodes
+def _locate_unfinished() -> Path:
+    """Return the path of the copy of corosync.conf that exists from the first write until the cluster is complete."""
+    return NodeSettings().corosync_conf.with_name("unfinished-init")
 
 
-def new_conf(progress: ProgressCallback, options: Options, hosts: Sequence[Host]) -> CorosyncText:
+def new_conf(progress: ProgressCallback, options: Options, survey: Survey) -> CorosyncText:
     """Generate the corosync.conf for a new cluster. Raises HashellError.
 
-    The links are derived from the hosts' IP addresses. The token timeout depends on the cloud, on whether fast
-    failover is possible, and on the hosts' CPU scheduling latency.
+    The token timeout depends on the cloud, on whether fast failover is possible, and on the hosts' CPU scheduling
+    latency. Voters are added as `cluster join` would add them.
     """
-    with ThreadPoolExecutor(max_workers=1) as beside:
-        choice = beside.submit(choose_initial_token, [this_host(), *hosts], has_device=bool(options.device))
-        links = _links(own_addresses(options), _addresses_of(hosts, ipv6=options.ipv6), hosts)
-        if options.admin:
-            check_address_free(options.admin, links[0])
-    token, reason = choice.result()
+    links = [survey.addresses, *survey.further_links]
+    token, reason = choose_initial_token([*survey.nodes.values()], has_device=bool(options.device))
+    text = CorosyncEditor(conf_text([{name: link[name] for name in survey.nodes} for link in links], options, token))
+    for name in survey.voters:
+        text.add_node(name, survey.addresses[name], [link[name] for link in survey.further_links], only_ring=True)
+    if survey.voters and text.has_provisional_token() and can_have_lease(text):
+        token, reason = choose_token_timeout(measure_latency(survey.hosts.values()))
+        text.set_token(token)
     if not options.quiet:
         note(progress, reason)
-    return CorosyncText(validate_conf(conf_text(links, options, token), bundled=True))
+    return CorosyncText(validate_conf(str(text), bundled=True))
 
 
 def offer_second_link(
@@ -237,10 +186,11 @@ def plan(
 ) -> Plan:
     """Return the setup plan that creates a new cluster from a corosync.conf.
 
-    hosts: the hosts other than this one. disks: the SBD setup, if any.
+    hosts: the hosts other than this one, in the order of the node list. disks: the SBD setup, if any.
     """
     here = this_host()
     everybody = [here, *hosts]
+    nodes = [host for name, host in zip(text.names(), everybody) if name not in text.voters()]
     started = "" if options.stage else ", and start its node"
     start_others = "; then cluster start --all" if hosts else ""
     return Plan(
@@ -253,18 +203,48 @@ def plan(
             *(Step("", partial(disable_if_unconfigured, host=host)) for host in everybody),
         ],
         steps=[
+            Step("", partial(_mark_unfinished, text), partial(_unmark_if_rolled_back, everybody, text)),
             *([server_setup_step(everybody, options.device, text.cluster)] if options.device else []),
-            Step(f"write {here.settings.authkey} and {here.settings.corosync_conf} here", partial(_write, here, text)),
+            Step(
+                f"write {here.settings.authkey} and {here.settings.corosync_conf} here",
+                partial(_write, here, text, hosts),
+            ),
             *(
                 Step(f"write them on {host.name}{started}", partial(_set_up_peer, host, text, options))
                 for host in hosts
             ),
             Step("", partial(_announce, text, options)),
             *([] if options.stage else [Step("start the cluster here", partial(first_start, running, options))]),
-            *([] if disks is None or options.stage else [rollout.step(running, everybody, disks)]),
+            *([] if options.stage else [Step("", partial(_wait_for_voters, text))]),
+            *([] if disks is None or options.stage else [rollout.step(running, nodes, disks)]),
             *([note_step(f"next: cluster init cluster, which starts it here{start_others}")] if options.stage else []),
+            Step("", lambda _: _locate_unfinished().unlink(missing_ok=True)),
         ],
     )
+
+
+def drop_rollback(whole: Plan) -> Plan:
+    """Return the plan for continuing an interrupted setup. A failure must not stop the nodes that already run."""
+    return replace(whole, machines=[], steps=[replace(step, undo=None) for step in whole.steps])
+
+
+def _mark_unfinished(text: CorosyncText, _progress: ProgressCallback) -> None:
+    this_host().write(_locate_unfinished(), encode_text(str(text)))
+
+
+def _unmark_if_rolled_back(hosts: Sequence[Host], text: CorosyncText) -> None:
+    with suppress(HashellError):  # a lost host may still have the file
+        if not any(_has_conf(host, text) for host in hosts):
+            _locate_unfinished().unlink(missing_ok=True)
+
+
+def _has_conf(host: Host, text: CorosyncText) -> bool:
+    return host.read_optional(host.settings.corosync_conf) == encode_text(str(text))
+
+
+def _wait_for_voters(text: CorosyncText, progress: ProgressCallback) -> None:
+    for name in text.voters():
+        wait_for_vote(progress, this_host(), name)
 
 
 def _plan_key_exchange(hosts: Sequence[Host]) -> list[Step]:
@@ -282,9 +262,15 @@ def _host_preparation_step(host: Host, options: Options) -> Step:
     )
 
 
-def _write(here: Host, text: CorosyncText, _tell: ProgressCallback) -> None:
+def _write(here: Host, text: CorosyncText, hosts: Sequence[Host], _tell: ProgressCallback) -> None:
+    """Write the local authkey and corosync.conf. A host that an interrupted setup has left running supplies the key."""
+    if _has_conf(here, text):
+        return
     back_up_file(here.settings.corosync_conf)
     archive_cib_directory(here)
+    if ahead := next((host for host in hosts if _has_conf(host, text)), None):
+        back_up_file(here.settings.authkey)
+        here.write(here.settings.authkey, ahead.read(ahead.settings.authkey), 0o400)
     ensure_authkey(here.settings)
     here.write(here.settings.corosync_conf, encode_text(str(text)))
 
@@ -308,9 +294,10 @@ def _set_up_peer(host: Host, text: CorosyncText, options: Options, progress: Pro
 
     The node is not started if the user requested only a single stage of `cluster init`.
     """
-    archive_cib_directory(host)
-    host.write(host.settings.authkey, ensure_authkey(host.settings), 0o400)
-    host.write(host.settings.corosync_conf, encode_text(str(text)))
+    if not _has_conf(host, text):
+        archive_cib_directory(host)
+        host.write(host.settings.authkey, ensure_authkey(host.settings), 0o400)
+        host.write(host.settings.corosync_conf, encode_text(str(text)))
     if options.stage:
         return
     result = replace(host, seconds=NODE_SECONDS).run(START)
@@ -348,7 +335,8 @@ def first_start(running: LocalCluster, options: Options, progress: ProgressCallb
     node_control.start(progress)
     code = running.settle()
     enable_running(progress, this_host())
-    if cluster_property(running, "stonith-enabled") is None:
+    # A user who has completed an interrupted setup by hand may rely on fencing being enabled by default.
+    if cluster_property(running, "stonith-enabled") is None and not _has_resources(running):
         running.configure("property stonith-enabled=false\nrsc_defaults resource-stickiness=1 migration-threshold=3\n")
         if not options.disks:
             note(
@@ -359,6 +347,10 @@ def first_start(running: LocalCluster, options: Options, progress: ProgressCallb
     if options.admin:
         running.configure(admin_ip_statement(options.admin))
     return code
+
+
+def _has_resources(running: LocalCluster) -> bool:
+    return running.ask(lambda cluster: cluster.cib()).find("configuration/resources/*") is not None
 
 
 def admin_ip_statement(address: str) -> str:

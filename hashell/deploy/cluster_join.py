@@ -430,9 +430,9 @@ def _list_members(contact: Host) -> list[str]:
     return [ring["names"].get(str(node)) for node in ring.get("members", ())]
 
 
-def wait_for_vote(progress: ProgressCallback, contact: Host) -> bool:
-    """Wait until a node sees this voter as a member. Warn and return False if that does not happen."""
-    name = local_hostname()
+def wait_for_vote(progress: ProgressCallback, contact: Host, name: str = "") -> bool:
+    """Wait until a node sees a voter, by default this host, as a member. Warn and return False if it does not."""
+    name = name or local_hostname()
     if any(name in _list_members(contact) for _ in attempts(_ONLINE_SECONDS, _POLL_SECONDS)):
         return True
     warn(

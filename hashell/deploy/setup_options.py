@@ -20,6 +20,7 @@ class Options:
     quiet: bool = False
     name: str = ""
     hosts: list[str] = field(default_factory=list)
+    voters: list[str] = field(default_factory=list)  # the hosts that a new cluster gets as voters
     addresses: list[str] = field(default_factory=list)
     transport: str = ""
     admin: str = ""

@@ -22,7 +22,7 @@ from hashell.settings import NodeSettings
 
 def plan_init_ssh(options: Options) -> Plan:
     """Return the plan that sets up passwordless ssh between the hosts of a new cluster."""
-    hosts = list(map(parse_ssh_host, options.hosts))
+    hosts = list(map(parse_ssh_host, [*options.hosts, *options.voters]))
     return _plan_ssh(options, hosts, lambda _: [host.name for host in hosts], own_keys=True)
 
 

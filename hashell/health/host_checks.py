@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -12,6 +11,7 @@ from lxml import etree
 
 from hashell.client.host import Host, last_line
 from hashell.client.ssh import choose_hint_login
+from hashell.deploy.host_setup.clocks import CLOCK_REMEDY, describe_skew
 from hashell.grammar.checks.value_types import is_address
 from hashell.health.context import Context
 from hashell.health.requirements import (
@@ -43,7 +43,6 @@ _PASSED = {
 _MARK = "result"
 _COMMAND_NOT_FOUND = "127"
 #: Seconds. Fencing history, failure timeouts and date rules compare the times of different nodes.
-_MAX_SKEW = 10.0
 _READ_ONLY_TYPES = ("cramfs", "erofs", "iso9660", "squashfs", "udf")
 #: Bytes. Some file systems refuse writes while they still report a few free blocks.
 _MIN_FREE = 256 * 1024
@@ -149,12 +148,11 @@ def evaluate(host: Host, requirements: Sequence[Requirement]) -> Iterator[Check]
 
 def check_clock(host: Host, node: str) -> Iterator[Check]:
     """Report clock skew between a node and this host, allowing for ssh latency. Raises HashellError."""
-    before, answer, after = time.time(), last_line(host.run("date +%s").stdout), time.time()
-    if not answer.isdecimal():
+    skew = describe_skew(host, node)
+    if skew is None:
         yield Check("clocks", State.UNKNOWN, f"cannot read the clock of {node}", node=node)
-    elif (skew := max(before - int(answer), int(answer) - after)) > _MAX_SKEW:
-        message = f"the clock of {node} is {skew:.0f} s {'behind' if int(answer) < before else 'ahead of'} this node's"
-        yield Check("clocks", State.PROBLEM, message, "synchronize the clocks with NTP", node)
+    elif skew:
+        yield Check("clocks", State.PROBLEM, skew, CLOCK_REMEDY, node)
     else:
         yield Check("clocks", State.OK, "", node=node, examined=(node,))
 

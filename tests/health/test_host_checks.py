@@ -98,7 +98,7 @@ def test_requirement_whose_command_cannot_run_is_unknown() -> None:
 
 @pytest.mark.parametrize(("offset", "count"), [(0, 0), (600, 1), (-600, 1)])
 def test_clock_skew_in_either_direction_is_reported(monkeypatch: pytest.MonkeyPatch, offset: int, count: int) -> None:
-    monkeypatch.setattr(host_checks, "time", Mock(time=lambda: time.time() + offset))
+    monkeypatch.setattr("hashell.deploy.host_setup.clocks.time", Mock(time=lambda: time.time() + offset))
     assert [c.state for c in host_checks.check_clock(HOST, "node1")] == [State.PROBLEM if count else State.OK]
 
 

@@ -1,4 +1,4 @@
-"""Installation of hashell packages on other hosts, from the apt repository configured on this host."""
+"""Installation of hashell packages on other hosts, from this host's apt repository or its installed packages."""
 
 from __future__ import annotations
 
@@ -7,14 +7,15 @@ import re
 import shlex
 import sys
 import tarfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, map_hosts, this_host
-from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.distribution import OS_RELEASE, format_install
 from hashell.lightclass import dataclass, replace
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.release import VERSION
 
 _SECONDS = 900.0
@@ -31,6 +32,39 @@ for one in hashelld hashell; do
 done
 true"""
 _CODENAME = '. /etc/os-release && echo "$VERSION_CODENAME"'
+_STATUS = "dpkg-query -W -f '${{db:Status-Status}}' {} 2>/dev/null"
+# Prints what a binary package depends on, or nothing on a host without apt.
+_PLATFORM = 'command -v apt-get >/dev/null && . /etc/os-release && echo "$ID $VERSION_ID $(dpkg --print-architecture)"'
+# Prints the installed package $1 as a package file. The files that dpkg was told to omit, such as manuals, are left out.
+_REPACK = r"""
+set -e
+umask 022
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p "$work/root/DEBIAN"
+dpkg-query -L "$1" | while IFS= read -r path; do
+    if [ -e "$path" ] || [ -L "$path" ]; then printf '.%s\n' "$path"; fi
+done | tar -cC / --no-recursion -T - | tar -xpC "$work/root"
+cd "$work/root"
+for name in $(dpkg-query --control-list "$1"); do
+    dpkg-query --control-show "$1" "$name" >"DEBIAN/$name"
+    case $name in pre*|post*) chmod 755 "DEBIAN/$name";; esac
+done
+dpkg-query -s "$1" | awk '/^[^ ]/ { skip = /^(Status|Conffiles|Config-Version):/ } !skip' >DEBIAN/control
+dpkg-query -W -f '${Conffiles}\n' "$1" | while read -r path _; do
+    if [ -f ".$path" ]; then echo "$path"; fi
+done >DEBIAN/conffiles
+dpkg-deb --root-owner-group -Zgzip -z1 -b . ../package.deb >&2
+cat ../package.deb
+"""
+# Runs apt-get with the given arguments, after it has completed any installation that was interrupted.
+_APT = """\
+export DEBIAN_FRONTEND=noninteractive
+test -z "$(ls /var/lib/dpkg/updates)" || dpkg --configure -a
+apt-get update -q || { sleep 10; apt-get update -q; }
+apt-get install -y -q -o DPkg::Lock::Timeout=600 "$@"
+"""
+_COPIES = Path("/var/cache/hashell-install")
 
 
 @dataclass(frozen=True)
@@ -75,26 +109,71 @@ def _matching_entries(text: str, place: str, *, stanzas: bool) -> str:
     return "\n\n".join(part.strip() for part in parts if place in part) + "\n"
 
 
+def find_package_problem(name: str) -> Diagnostic | None:
+    """Return the error that this host cannot supply a hashell package to others, or None if it can."""
+    here = this_host()
+    if _has_repository() or _is_installed(here, name):
+        return None
+    if _is_installed(here, "hashell"):
+        cause = "it is not installed on this host"
+        remedy = f"install it on this host first: apt-get install ./{name}_{VERSION}-*.deb"
+    else:
+        cause = "hashell was not installed here from a Debian package"
+        remedy = f"install it on each host manually ({format_install(name)}, or pip): docs/start/installation.md"
+    message = f"cannot supply {name}: {cause}, and no apt repository with hashell packages is configured"
+    return failed(message, remedy, reason="installation-failed").diagnostics[0]
+
+
+def check_installable(host: Host, name: str) -> None:
+    """Raise HashellError if a hashell package cannot be installed on a host from this one."""
+    if problem := find_package_problem(name):
+        raise HashellError(problem)
+    own, other = (each.run(_PLATFORM).stdout.decode().strip() for each in (this_host(), host))
+    if not other:
+        cause = "it has no apt"
+    elif own != other and not _has_repository():
+        cause = f"it runs {other}, but the packages of this host are for {own}"
+    else:
+        return
+    remedy = f"install the package for its system there: {format_install_on(host, name)}"
+    raise failed(f"{host.name}: cannot install {name}: {cause}", remedy, reason="installation-failed")
+
+
 def install_missing(progress: ProgressCallback, hosts: Sequence[Host], program: str) -> None:
     """Install a hashell package, in this host's version, on the hosts that lack it. Raises HashellError.
 
-    A host lacks the package if it has no program of the same name.
+    A host lacks the package if it has no program of the same name, or if its installation was interrupted.
     """
-    lacking = [
-        host for host, there in zip(hosts, map_hosts(hosts, lambda host: _has_program(host, program))) if not there
-    ]
+    _install_where_missing(progress, hosts, program, has_program)
+
+
+def install_package(progress: ProgressCallback, hosts: Sequence[Host], name: str) -> None:
+    """Install a hashell package, in this host's version, on the hosts whose dpkg lacks it. Raises HashellError."""
+    _install_where_missing(progress, hosts, name, _is_installed)
+
+
+def _install_where_missing(
+    progress: ProgressCallback, hosts: Sequence[Host], name: str, is_present: Callable[[Host, str], bool]
+) -> None:
+    lacking = [host for host, there in zip(hosts, map_hosts(hosts, lambda host: is_present(host, name))) if not there]
     if not lacking:
         return
-    place = repository()
+    map_hosts(lacking, lambda host: check_installable(host, name))
     names = ", ".join(host.name for host in lacking)
-    note(progress, f"installing {program} {VERSION} on {names}, which may take some minutes")
+    note(progress, f"installing {name} {VERSION} on {names}, which may take some minutes")
+    place = repository() if _has_repository() else None
+    files = {} if place else {each: _repack(progress, each) for each in dict.fromkeys(("hashell", name))}
 
     def install(host: Host) -> None:
-        _install(replace(host, seconds=_SECONDS), place, program)
-        note(progress, f"{host.name}: {program} is installed")
+        options = ("--fix-broken", "--no-remove")
+        if place is None:
+            _install_files(host, files, *options)
+        else:
+            _install(host, place, name, *options)
+        note(progress, f"{host.name}: {name} is installed")
         mark_changed(progress)
 
-    map_hosts(lacking, install)
+    map_hosts([replace(host, seconds=_SECONDS) for host in lacking], install)
 
 
 def upgrade_packages(progress: ProgressCallback, host: Host) -> None:
@@ -111,16 +190,68 @@ def upgrade_packages(progress: ProgressCallback, host: Host) -> None:
     mark_changed(progress)
 
 
-def _has_program(host: Host, program: str) -> bool:
+def has_program(host: Host, program: str) -> bool:
+    """Return whether a host has a program, and no half-installed package of that name. Raises HashellError."""
     beside = host.local and Path(sys.executable).with_name(program).exists()
-    return beside or host.run(f"command -v {program} >/dev/null").returncode == 0
+    is_partial = f"{_STATUS.format(program)} | grep -qE 'half|unpacked'"
+    return beside or host.run(f"command -v {program} >/dev/null && ! {is_partial}").returncode == 0
 
 
-def _install(host: Host, place: Repository, program: str) -> None:
+def _is_installed(host: Host, name: str) -> bool:
+    return host.run(_STATUS.format(name)).stdout == b"installed"
+
+
+def _has_repository() -> bool:
+    return bool(this_host().run(_FIND).stdout.strip())
+
+
+def _repack(progress: ProgressCallback, name: str) -> bytes:
+    """Return a package file that is rebuilt from a package installed on this host. Raises HashellError."""
+    here = replace(this_host(), seconds=_SECONDS)
+    result = here.run(shlex.join(["sh", "-c", _REPACK, "sh", name]))
+    if result.returncode:
+        raise failed(
+            f"cannot rebuild the package {name} from this host's files: {last_line(result.stderr)}",
+            "copy the package files to the other hosts, and install them there with apt-get",
+            reason="installation-failed",
+        )
+    verified = here.run(f"dpkg --verify {name}").stdout.decode(errors="replace").splitlines()
+    if edited := [line.split()[-1] for line in verified if not line.startswith("missing")]:
+        message = f"the other hosts get this host's modified {', '.join(edited)}"
+        warn(progress, message, "check there that the modifications suit them")
+    return result.stdout
+
+
+def _install_files(host: Host, files: dict[str, bytes], *options: str) -> None:
+    """Install those of the packages that a host lacks, given their files by package name. Raises HashellError."""
+    paths = {name: _COPIES / f"{name}.deb" for name in files}
+    for name, path in paths.items():
+        host.write(path, files[name])
+    # apt would reinstall a package whose file differs from the installed one, and so restart the node.
+    wanted = [str(path) for name, path in paths.items() if not _has_version(host, name)]
+    _run_checked(host, f"{format_apt_install(*options, *wanted)} && rm -r {_COPIES}")
+
+
+def _has_version(host: Host, name: str) -> bool:
+    state = host.run(f"dpkg-query -W -f '${{db:Status-Status}} ${{Version}}' {name}").stdout.decode()
+    return state.startswith(f"installed {VERSION}-")
+
+
+def _install(host: Host, place: Repository, program: str, *options: str) -> None:
     if not host.local:
         _add_repository(host, place)
-    wanted = " ".join(f"{name}='{VERSION}-*'" for name in dict.fromkeys(("hashell", program)))
-    _run_checked(host, f"apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q {wanted}")
+    wanted = [f"{name}={VERSION}-*" for name in dict.fromkeys(("hashell", program))]
+    _run_checked(host, format_apt_install(*options, *wanted))
+
+
+def format_apt_install(*arguments: str) -> str:
+    """Return a shell command that runs `apt-get install`, and is safe to interrupt and to repeat.
+
+    apt runs in its own session and writes to a file, so that it finishes after Ctrl-C or a lost connection. A repeated
+    command waits for it.
+    """
+    apt = shlex.join(["setsid", "-w", "flock", "-o", "/run/hashell-install.lock", "sh", "-c", _APT, "sh", *arguments])
+    return f'(log=$(mktemp); {apt} >"$log" 2>&1 </dev/null; code=$?; cat "$log"; rm "$log"; exit $code)'
 
 
 def _add_repository(host: Host, place: Repository) -> None:

@@ -117,15 +117,45 @@ def _repair_login(
 def reach(progress: ProgressCallback, host: Host, *, terminal: bool) -> Host:
     """Return a future peer with a login that works. Raises HashellError.
 
-    If no user is named or stored and the host refuses root, the user who called sudo is tried.
+    If no user is named or stored and the host refuses root's keys, the user who called sudo is tried: first with
+    keys, and then with a password. Root's password is the last resort.
     """
     caller = replace(host, user=find_sudo_caller())
     reached = _try_login(host)  # only once, because sshd blocks a client after a few failures
-    may_fall_back = caller.user and not host.login.user and _is_denied(reached)
-    if may_fall_back and _try_login(caller).returncode != _UNREACHED:
-        return caller
+    if caller.user and not host.login.user and _is_denied(reached):
+        as_caller = _try_login(caller)
+        if as_caller.returncode != _UNREACHED or (terminal and _authorize_by_password(progress, caller)):
+            return caller
+        if not terminal:
+            raise caller.explain_unreachable(as_caller.stderr)
     _repair_login(progress, host, reached, terminal=terminal)
     return host
+
+
+def _authorize_by_password(progress: ProgressCallback, host: Host) -> bool:
+    """Let ssh ask for the user's password, authorize root's keys for that user, and return whether that worked.
+
+    ssh-copy-id would first fail further logins, after which sshd blocks the client.
+    """
+    destination = host.login.destination
+    note(progress, f"logging in to {destination} with a password, to authorize this host's ssh key")
+    keys, _ = _sync_keys(progress, this_host(), [], [])
+    command = shlex.join(["sh", "-c", f"exec 2>&1; {_PREPARE}{_APPEND}"])
+    with needing_ssh(host.name):
+        words = ["ssh", *_CONNECT, "--", destination, command]
+        result = subprocess.run(words, input="".join(f"{key}\n" for key in keys).encode(), stdout=subprocess.PIPE)
+    if b"key-added" in result.stdout:
+        mark_changed(progress)
+    return result.returncode == 0
+
+
+def check_own_sudo(peers: Sequence[Host]) -> None:
+    """Raise HashellError if the user as which `peers` will log in to this host cannot become root here."""
+    try:
+        users = choose_users(peers) if peers else SshUsers()
+    except HashellError:
+        return  # the caller finds that a peer runs no commands
+    _check_sudo(this_host(), users.find(local_hostname()))
 
 
 def fetch_users(host: Host) -> SshUsers:

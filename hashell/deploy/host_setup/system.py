@@ -34,8 +34,10 @@ _DROP_IN_UNITS = {"sbd": "sbd.service", "booth": "booth@.service", "corosync": "
 _UNIT_INSTALLED = f"test -d /run/systemd/system && systemctl cat {UNIT} >/dev/null 2>&1"
 # Prints whether each cluster unit is enabled at boot.
 _BOOT_STATE = f"for one in {UNIT} pacemaker corosync; do systemctl is-enabled $one; done"
+_NEEDS_UNIT = f"test -d /run/systemd/system && ! {{ {_UNIT_INSTALLED}; }}"
+_HAS_FIREWALLD = "command -v firewall-cmd >/dev/null && firewall-cmd --state >/dev/null 2>&1"
 _FIREWALL = (
-    "if command -v firewall-cmd >/dev/null && firewall-cmd --state >/dev/null 2>&1; then "
+    f"if {_HAS_FIREWALLD}; then "
     "firewall-cmd -q --permanent --add-service=high-availability && firewall-cmd -q --reload && echo open; fi"
 )
 # Starts the node, through systemd if the unit is installed.
@@ -48,6 +50,11 @@ _MISSING = 127
 def has_unit() -> bool:
     """Return whether systemd is running and hashelld.service is installed."""
     return subprocess.run(["sh", "-c", _UNIT_INSTALLED]).returncode == 0
+
+
+def needs_unit(host: Host) -> bool:
+    """Return whether a host runs systemd but lacks hashelld.service. Raises HashellError."""
+    return host.run(_NEEDS_UNIT).returncode == 0
 
 
 def run_hashell_on(host: Host, words: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
@@ -153,7 +160,7 @@ def prepare(progress: ProgressCallback, host: Host) -> None:
             reason="program-failed",
         )
     made = result.stdout.decode().split("\n")[:-1]
-    if host.run(f"test -d /run/systemd/system && ! {{ {_UNIT_INSTALLED}; }}").returncode == 0:
+    if needs_unit(host):
         _write_node_unit(host)
         reload = host.run("systemctl daemon-reload")
         if reload.returncode:
@@ -190,6 +197,11 @@ def man_pages() -> bytes:
             with page.open("rb") as file:
                 archive.addfile(entry, file)
     return packed.getvalue()
+
+
+def has_firewalld(host: Host) -> bool:
+    """Return whether firewalld is running on a host. Raises HashellError."""
+    return host.run(_HAS_FIREWALLD).returncode == 0
 
 
 def is_firewall_open(host: Host) -> bool:

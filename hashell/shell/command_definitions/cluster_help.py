@@ -1,20 +1,22 @@
 """The long help texts of the cluster setup, migration and upgrade commands."""
 
 INIT_HELP = """\
-init [-y] [-n NAME] [-i ADDRESS|INTERFACE]… [-N HOST]… [OPTION]…
+init [-y] [-n NAME] [-i ADDRESS|INTERFACE]… [-N HOST]… [--voter HOST]… [OPTION]…
 init ssh|firewalld|corosync|sbd|cluster|admin|qdevice [OPTION]…
 init --embedded N
 
 Writes corosync.conf and the authentication key on this host and, over SSH, on each HOST. Then starts the nodes,
 enables them at boot, and sets initial cluster options. Creates the hacluster user, the haclient group and the
 systemd unit if they are missing. Never replaces a running cluster, and backs up the files of a previous one.
-The command is safe to repeat: completed steps are skipped.
+Before any change, it checks all hosts and reports every missing prerequisite. The command is safe to repeat:
+it continues an interrupted run, and leaves a complete cluster unchanged.
 
     -y                  do not ask for confirmation
     -n NAME             the name of the cluster (default: hacluster)
     -i ADDRESS          this host's address or interface for cluster traffic; once per link
     -N HOST             an additional node; USER@HOST logs in as a user with sudo (see help ssh-user)
-    --install           install hashell on the nodes, from the apt repository that this host uses
+    --voter HOST        a host that runs no resources, but keeps quorum when one of two nodes fails
+    --install           install hashell on Debian hosts, from this host's apt repository or installed packages
     -I                  use IPv6 addresses
     -t knet|udpu        the transport; knet is encrypted, udpu is open to anyone on its network
     -A IP               a virtual IP for administering the cluster

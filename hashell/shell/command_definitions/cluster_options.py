@@ -56,6 +56,7 @@ INIT = (
     *_SETUP,
     *_NEW_CLUSTER,
     *_hide(_CONTACT),
+    Option("--voter", "a host that counts towards quorum but runs no resources; may be repeated", "HOST"),
     EMBEDDED,
     REMOTES,
     Option("-s --sbd-device", "use this shared disk for SBD fencing; may be repeated", "DEVICE", completer="files"),

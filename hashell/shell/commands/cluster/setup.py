@@ -6,6 +6,7 @@ import os
 from collections.abc import Collection
 from contextlib import suppress
 from functools import partial
+from typing import cast
 
 from lxml import etree
 
@@ -13,19 +14,22 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
 from hashell.client.sources import LiveSource, find_source
 from hashell.client.ssh import Login, parse_users, read_users
-from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, setup_stages
+from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, prerequisites, setup_stages
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
 from hashell.deploy.host_setup import packages, ssh_keys
+from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.node_control import has_daemons, is_cluster_running
 from hashell.deploy.nodelist_lock import lock_node_list
+from hashell.deploy.prerequisites import Survey
 from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.deploy.setup_options import TRANSPORTS, Options
 from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.checks.fence_race import RACE
 from hashell.grammar.edit.node_references import find_exclusive_references
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
@@ -44,7 +48,8 @@ STAGES = {
 }
 _USAGE = {
     "init": "init [ssh|firewalld|corosync|sbd|cluster|admin|qdevice] [-y] [-q] [-n NAME] [-i ADDRESS|INTERFACE]… "
-    "[-I] [-t knet|udpu] [-A IP] [-N HOST]… [--install] [--qnetd-hostname HOST] [-s DEVICE]… [-w WATCHDOG]",
+    "[-I] [-t knet|udpu] [-A IP] [-N HOST]… [--voter HOST]… [--install] [--qnetd-hostname HOST] [-s DEVICE]… "
+    "[-w WATCHDOG]",
     "join": "join [ssh|firewalld|ssh_merge|cluster] -c HOST [-y] [-q] [-n NAME] [-i ADDRESS|INTERFACE]… [--voter] "
     "[--install]",
 }
@@ -109,20 +114,58 @@ def init(session: Session, words: Arguments) -> ExitCode:
             "`cluster init -y` creates a new cluster and keeps the old file; `cluster start` starts the existing one",
             reason="already-in-cluster",
         )
-    if old is not None and cluster_init.is_already_created(old, options):
+    is_created = old is not None and cluster_init.is_already_created(old, options)
+    if is_created and cluster_init.read_unfinished(options) is None:
         return _resume_existing(session, options)
-    cluster_init.check_stopped(old)
-    running, others = SessionCluster(session), cluster_init.prepare_other_hosts(session.tell, options)
-    if options.install:
-        packages.install_missing(session.tell, [this_host(), *others], "hashelld")
-    text = cluster_init.new_conf(session.tell, options, others)
-    # -y and -F do not accept the offer, because scripts use them.
+    survey = prerequisites.survey_new_cluster(session.tell, options)
+    if survey.is_created:
+        return _resume_existing(session, options)
+    session.tell(*survey.warnings)
+    prerequisites.refuse(survey.problems)
+    # -y and -F do not accept the offer of a second link, because scripts use them.
     may_ask = session.is_typed and not (options.yes or session.has_agreed or session.options.decline)
-    if may_ask or not options.quiet:
-        text = cluster_init.offer_second_link(session.tell, text, others, session.ask if may_ask else None)
-    disks = _disks(session, options, [this_host(), *others], text.compute_token()) if options.disks else None
-    lifecycle.forget_changes(NodeSettings())
-    return execute_plan(cluster_init.plan(running, options, text, others, disks), session.tell)
+    if survey.warnings and may_ask:
+        session.confirm("Create the cluster despite these warnings")
+    if options.install:
+        packages.install_missing(session.tell, [*survey.hosts.values()], "hashelld")
+    return _create(session, options, survey, may_ask=may_ask)
+
+
+def _create(session: Session, options: Options, survey: Survey, *, may_ask: bool) -> ExitCode:
+    """Create a cluster on hosts that meet the prerequisites, or continue an interrupted creation."""
+    others = [*survey.hosts.values()][1:]
+    text = survey.unfinished
+    if text is None:
+        text = cluster_init.new_conf(session.tell, options, survey)
+        if may_ask or not options.quiet:
+            text = cluster_init.offer_second_link(session.tell, text, others, session.ask if may_ask else None)
+        lifecycle.forget_changes(NodeSettings())
+    else:
+        session.note(f"continuing the interrupted creation of cluster {text.cluster}")
+    disks = _disks(session, options, [*survey.nodes.values()], text.compute_token()) if options.disks else None
+    plan = cluster_init.plan(SessionCluster(session), options, text, others, disks)
+    return execute_plan(plan if survey.unfinished is None else cluster_init.drop_rollback(plan), session.tell)
+
+
+def describe_init(options: Options, survey: Survey) -> list[str]:
+    """Return what `cluster init` would do on the hosts of a survey without problems. Raises HashellError."""
+    if survey.is_created:
+        return [f"cluster {options.cluster} already exists and is left unchanged"]
+    hosts = [*survey.hosts.values()]
+    lacking = [host.name for host in hosts if options.install and not packages.has_program(host, "hashelld")]
+    notes: list[Diagnostic] = []
+    text = survey.unfinished or cluster_init.new_conf(notes.append, options, survey)
+    title, *steps = cluster_init.plan(cast(LocalCluster, None), options, text, hosts[1:], None).lines()
+    return [
+        title,
+        *(f"  install the packages hashell and hashelld {VERSION} on {name}" for name in lacking),
+        *steps,
+        *([f"  set up SBD on {', '.join(options.disks)}"] if options.disks else []),
+        *([f"  define the resource admin-ip with the address {options.admin}"] if options.admin else []),
+        *(f"  {each.text()}{' (chosen again after the installation)' if lacking else ''}" for each in notes),
+        f"  {NodeSettings().corosync_conf}:",
+        *(f"    {line}".rstrip() for line in str(text).splitlines()),
+    ]
 
 
 def _disks(session: Session, options: Options, hosts: list[Host], token_ms: int | None) -> sbdsetup.Setup:
@@ -391,13 +434,15 @@ def parse_options(words: Arguments, command: str) -> Options:
         quiet=words.has("--quiet"),
         ipv6=words.has("--ipv6"),
         install=words.has("--install"),
-        voter=words.has("--voter"),
+        voter=command == "join" and words.has("--voter"),
     )
     if len(words) > 1:
         raise setup_usage_error(command, f"'{words[1]}' is not an option")
     for name, value in words.options:
         if name in _FIELDS:
             options.set_option(_FIELDS[name], value)
+        elif name == "--voter" and command == "init":
+            options.set_option("voters", value)
         elif name in ("--use-ssh-agent", "--no-use-ssh-agent"):
             options.agent = name == "--use-ssh-agent"
     if options.transport not in ("", "udp", *TRANSPORTS):

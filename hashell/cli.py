@@ -189,14 +189,35 @@ def run_shell(options: Options, script: str, words: list[str]) -> int:
         reexec_as_user(session.preferences.get("core.user"))
         if not options.dry_run:
             return int(_run_input(session, script, words))
-        from hashell.shell.script_preview import preview
-
-        return int(report_errors(session, lambda: preview(session, lambda copy: _run_input(copy, script, words))))
+        return int(report_errors(session, lambda: _preview_input(session, script, words)))
     finally:
         session.close()
 
 
-def _run_input(session: Session, script: str, words: list[str]) -> ExitCode:
+def _preview_input(session: Session, script: str, words: list[str]) -> ExitCode:
+    import shlex
+
+    from hashell.authoring.input_files import read_source
+    from hashell.model.diagnostics import HashellError
+    from hashell.model.exit_codes import ExitCode
+    from hashell.shell.script_preview import preview
+
+    text = None
+    if not words and (script or not sys.stdin.isatty()):
+        try:
+            text = read_source(script or "-", urls=False)
+        except HashellError as error:
+            raise HashellError(*error.diagnostics, exit_code=ExitCode.INVALID_PARAM) from None
+    commands = shlex.join(words) if words else text or ""
+    if "prepare=" in commands:
+        from hashell.shell.site_scripts import preview_site
+
+        if (code := preview_site(session, commands, "" if words else script or "stdin")) is not None:
+            return code
+    return preview(session, lambda copy: _run_input(copy, script, words, text))
+
+
+def _run_input(session: Session, script: str, words: list[str], text: str | None = None) -> ExitCode:
     from hashell.model.diagnostics import HashellError
     from hashell.shell import batch_mode
     from hashell.shell.diagnostics import BadOption
@@ -207,7 +228,7 @@ def _run_input(session: Session, script: str, words: list[str]) -> ExitCode:
             return code
         session.one_line = False
     if script or not sys.stdin.isatty():
-        return batch_mode.run_file(session, script or "-")
+        return batch_mode.run_file(session, script or "-", text)
     if session.options.dry_run:
         raise HashellError(BadOption(message="--dry-run needs a command, or a script with -f"))
     from hashell.shell.interactive import run_interactive

@@ -5,6 +5,8 @@ A wizard is a TOML file in `library/` whose text has one statement per line:
 - `${name}` is replaced with a value. A word `x=${name}` is dropped if the value is empty.
 - A line starting with `?name ` is kept only if the parameter is set, and one with `!name ` only if it is not.
 - `*name ` repeats a line for each `${item}` of a list. `${other.item}` is the matching item of another list.
+  An item of the form KEY=VALUE also has `${item.key}` and `${item.value}`, and `${name.first}` is a parameter's value
+  for the first item only.
 """
 
 from __future__ import annotations
@@ -21,22 +23,31 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.grammar.checks.value_types import KINDS
 from hashell.grammar.render.quoting import quote
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 
 LIBRARY = Path(__file__).with_name("library")
 _PLACE = re.compile(r"\$\{([\w.-]+)\}")
 _CONDITION = re.compile(r"([?!*])(\w+) (.*)\Z")
 _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
+#: The kinds of parameter that a pattern defines, each with its description.
+_PATTERNS = {
+    "number": (r"[+-]?\d+|[+-]?INFINITY", "a number"),
+    "id": (_ID.pattern, "an id: letters, digits, _ . - and a letter first"),
+    "pairs": (r"[\w.-]+=[\w.:-]+([, ]+[\w.-]+=[\w.:-]+)*", "a list of NAME=ADDRESS"),
+    "path": (r"/[\w/.:@+-]+", "an absolute path without spaces or special characters"),
+    "port": (r"[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d\d|655[0-2]\d|6553[0-5]", "a port"),
+    "role": (r"[a-z_][a-z0-9_]*", "a name of lower-case letters, digits and _"),
+}
 
 
 @dataclass(frozen=True)
 class WizardParameter:
     """A parameter of a configuration wizard.
 
-    `kind` is its type: string, id, ip, netmask, number, node, resource or list. For a list, `like` may name another
-    list parameter that must have the same number of items. `names` holds the parameter's names in the equivalent crmsh
-    script, which are accepted as aliases.
+    `kind` is its type: string, ip, netmask, network, networks, node, resource, list, or a key of `_PATTERNS`. For a
+    list, `like` may name another list parameter that must have the same number of items. `names` holds the parameter's
+    names in the equivalent crmsh script, which are accepted as aliases.
     """
 
     name: str
@@ -49,15 +60,16 @@ class WizardParameter:
 
     def problem(self, value: str) -> str:
         """Return why a value is invalid for this wizard parameter, such as "is not a number", or '' if it is valid."""
-        if self.kind == "number" and not re.fullmatch(r"[+-]?\d+|[+-]?INFINITY", value):
-            return "is not a number"
-        if self.kind == "id" and not _ID.match(value):
-            return "is not an id: letters, digits, _ . - and a letter first"
-        if self.kind == "ip":
-            try:
+        pattern, description = _PATTERNS.get(self.kind, ("", ""))
+        if pattern and not re.fullmatch(pattern, value):
+            return f"is not {description}"
+        try:
+            if self.kind == "ip":
                 ipaddress.ip_address(value)
-            except ValueError:
-                return "is not an IP address"
+            for network in {"network": [value], "networks": split_list_value(value)}.get(self.kind, []):
+                ipaddress.ip_network(network)
+        except ValueError:
+            return "is not an IP address" if self.kind == "ip" else "is not a network such as 192.0.2.0/24"
         if self.kind == "netmask" and not KINDS["netmask"].test(value):
             return "is not a number of network bits"
         if any(c in value for c in "\n\r\\"):
@@ -74,6 +86,14 @@ class Wizard:
     about: str
     text: str
     parameters: tuple[WizardParameter, ...]
+    preparation: str = ""  #: names the built-in preparation of the hosts, if there is one
+    host_parameters: tuple[WizardParameter, ...] = ()  #: only for that preparation
+    prepared_text: str = ""  #: replaces `text` on prepared hosts
+
+    def with_preparation(self) -> Wizard:
+        """Return the wizard as it runs with prepare=yes."""
+        parameters = (*self.parameters, *self.host_parameters)
+        return replace(self, text=self.prepared_text or self.text, parameters=parameters, host_parameters=())
 
     def has(self, name: str) -> bool:
         return any(name == p.name or name in p.names for p in self.parameters)
@@ -84,7 +104,10 @@ class Wizard:
         for parameter in self.parameters:
             if name == parameter.name or name in parameter.names:
                 return parameter
-        near = difflib.get_close_matches(name, names, 1)
+        if any(name == parameter.name for parameter in self.host_parameters):
+            message = f"wizard {self.name} takes {name} only when it prepares the hosts"
+            raise failed(message, "add prepare=yes", reason="no-such-parameter")
+        near = difflib.get_close_matches(name, [*names, *(["prepare"] if self.preparation else [])], 1)
         raise failed(
             f"wizard {self.name} has no parameter {name}",
             f"did you mean '{near[0]}'?" if near else f"parameters: {' '.join(names)}",
@@ -156,15 +179,21 @@ def _expand_line(line: str, values: Mapping[str, str]) -> list[str]:
         return [_substitute_values(line, values)]
     sign, name, rest = match.groups()
     if sign == "*":
-        lists = {f"{key}.item": split_list_value(value) for key, value in values.items()}
-        return [
-            _substitute_values(
-                rest,
-                {**values, "item": item, **{key: found[index] for key, found in lists.items() if index < len(found)}},
-            )
-            for index, item in enumerate(split_list_value(values[name]))
-        ]
+        count = len(split_list_value(values[name]))
+        return [_substitute_values(rest, _add_item_values(values, name, index)) for index in range(count)]
     return [_substitute_values(rest, values)] if bool(values[name]) == (sign == "?") else []
+
+
+def _add_item_values(values: Mapping[str, str], name: str, index: int) -> dict[str, str]:
+    """Return the values for the line of one item of the list `name`."""
+    found = dict(values)
+    for key, value in values.items():
+        found[f"{key}.first"] = "" if index else value
+        if index < len(items := split_list_value(value)):
+            found[f"{key}.item"] = items[index]
+    found["item"] = found[f"{name}.item"]
+    found["item.key"], _, found["item.value"] = found["item"].partition("=")
+    return found
 
 
 def _substitute_values(line: str, values: Mapping[str, str]) -> str:
@@ -226,6 +255,13 @@ def load_wizard(name: str) -> Wizard:
         data = tomllib.loads(path.read_text(encoding="utf-8"))
         parameters = tuple(WizardParameter(**p) for p in data.get("param", ()))
         wizard = Wizard(name, data["summary"], data["about"], data["text"], parameters)
+        if path.parent == LIBRARY:  # a preparation depends on its wizard's parameters
+            wizard = replace(
+                wizard,
+                preparation=data.get("preparation", ""),
+                host_parameters=tuple(WizardParameter(**p) for p in data.get("host_param", ())),
+                prepared_text=data.get("prepared_text", ""),
+            )
         _check_types(wizard)
     except KeyError as error:
         raise failed(

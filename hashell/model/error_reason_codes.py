@@ -160,6 +160,7 @@ REASONS: dict[str, dict[str, str]] = {
         "program-failed": "An external program could not start or reported an error",
     },
     "Files": {
+        "disk-in-use": "The disk or database is in use, or holds data that the command must not destroy",
         "no-such-file": "The file or directory does not exist",
         "file-exists": "The command would overwrite a file",
         "invalid-file": "The file's content is malformed",

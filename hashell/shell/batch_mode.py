@@ -32,12 +32,15 @@ _KEYWORDS = frozenset(
 )
 
 
-def run_file(session: Session, path: str) -> ExitCode:
-    """Run a script, or load a plain configuration, from a file (`-` is standard input). Return the exit code."""
+def run_file(session: Session, path: str, text: str | None = None) -> ExitCode:
+    """Run a script, or load a plain configuration, from a file (`-` is standard input). Return the exit code.
+
+    `text` is the file's content, if the caller has read it.
+    """
     from hashell.shell.script_files import Kind, classify_text
 
     try:
-        text = read_source(path, urls=False)
+        text = read_source(path, urls=False) if text is None else text
     except HashellError as error:
         session.tell(*error.diagnostics)
         return ExitCode.INVALID_PARAM
@@ -48,6 +51,11 @@ def run_file(session: Session, path: str) -> ExitCode:
         return run_reporting_errors(session, lambda: report_change(session, "configure load", work))
     if kind is Kind.CONFIGURE_SCRIPT and (code := run_line(session, words_as_line(["configure"]))):
         return code
+    if "prepare=" in text and not session.options.dry_run:
+        from hashell.shell.site_scripts import check_hosts
+
+        if code := run_reporting_errors(session, partial(check_hosts, session, text, file)):
+            return code
     return ScriptRun(session, text, file).run()
 
 

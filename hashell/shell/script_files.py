@@ -10,7 +10,8 @@ from hashell.grammar.diagnostics import UnknownStatement, diagnose_error_limit
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.syntax_tree import KEYWORDS
 from hashell.grammar.tokenizer import iter_lines, quote_word
-from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.lightclass import dataclass
+from hashell.model.diagnostics import Diagnostic, HashellError, Place, Severity
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.model.text.spelling import closest_match
 from hashell.shell.command_table import Command, Level
@@ -85,6 +86,20 @@ def refuse_script(root: Level, text: str, file: str) -> None:
             raise HashellError(error.copy_with(script=path))
 
 
+@dataclass(frozen=True)
+class Call:
+    """A command of a script, with its parsed arguments."""
+
+    level: str
+    command: Command
+    arguments: list[Any]
+    place: Place | None
+
+    @property
+    def name(self) -> str:
+        return f"{self.level} {self.command.name}".strip()
+
+
 class _CheckSession(Session):
     """A session that looks up and parses commands as usual, but collects the errors and calls no handler."""
 
@@ -92,12 +107,14 @@ class _CheckSession(Session):
         # The script may raise the skill level itself.
         super().__init__(Options(temporary={"core.wait": "no", "core.skill_level": "expert"}))
         self.found: list[Diagnostic] = []
+        self.calls: list[Call] = []
         self._parser = CrmParser()
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         self.found += [self.locate(each) for each in diagnostics if each.severity is not Severity.NOTE]
 
     def invoke(self, command: Command, arguments: list[Any]) -> None:
+        self.calls.append(Call(self.path(), command, arguments, self.place))
         if command.statement:
             may_define_node = len(arguments) < 3 or arguments[2].text in ("attributes", "utilization")
             if words := normalize_statement(self.root, arguments, lambda _: may_define_node):
@@ -106,6 +123,11 @@ class _CheckSession(Session):
 
 def check_script(text: str, file: str, levels: Sequence[Level]) -> list[Diagnostic]:
     """Return the unknown commands, wrong arguments and syntax errors of a script that begins in the given levels."""
+    return parse_script(text, file, levels)[1]
+
+
+def parse_script(text: str, file: str, levels: Sequence[Level]) -> tuple[list[Call], list[Diagnostic]]:
+    """Return the valid commands of a script, and what `check_script` finds. Nothing is run."""
     session = _CheckSession()
     session.stack[:] = levels
     if len(levels) == 1 and classify_text(session.root, text) is Kind.CONFIGURE_SCRIPT:
@@ -126,4 +148,4 @@ def check_script(text: str, file: str, levels: Sequence[Level]) -> list[Diagnost
         session.output.capture(check_lines)  # discards the output of `help`
     finally:
         session.close()
-    return session.found
+    return session.calls, session.found

@@ -20,7 +20,7 @@ from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, keyword_of
 
 # Prefix of the `new_form` argument that selects a wizard.
 WIZARD = "wizard:"
-_KINDS = {"number": "score", "list": "string"}
+_KINDS = {"number": "score", "list": "string", "pairs": "string", "path": "string", "port": "string"}
 
 
 def form_of(config: Configuration, agents: AgentDirectory, name: str) -> Form:

@@ -166,15 +166,17 @@ def _operation_commands() -> tuple[Command, ...]:
                                 hidden=True),
                          Option("--fix", "accepted for compatibility with crmsh; has no effect", hidden=True))),
         Command("drill", "cluster.drill:drill", "fence each node in turn and check the recovery", (nodes,),
-                "drill [-y] [--standby] [NODE…]\n\nRefuses unless `health` passes, prints the predicted moves and "
-                "asks. Then fences one node at a\ntime, checks that it and no other node rebooted, and compares the "
-                "moves and the outage with the\nprediction. Stops at the first surprise. The default is all nodes; "
+                "drill [-y] [--standby] [--unproved] [NODE…]\n\nRefuses unless `health` passes, prints the predicted "
+                "moves and asks. Then fences one node at a\ntime, checks that it and no other node rebooted, and "
+                "compares the moves and the outage with the\nprediction. Stops at the first surprise. "
+                "The default is all nodes; "
                 "to fence the local one, run\nthe drill on another node. `health` shows when each node's fencing "
                 "was last proved.\n\nA node that may hold data is evacuated first, until its fencing has been proved "
                 "once.\n--standby only evacuates each node, which tests the moves but not the fencing.",
                 warning="This reboots nodes and interrupts their services.", example="drill -y --standby node2",
                 needs="cluster", confirmed=True, crmsh="new", strict=True, changes_hosts=True,
-                options=(Option("--standby", "only move each node's resources away and end its standby again"),)),
+                options=(Option("--standby", "only move each node's resources away and end its standby again"),
+                         Option("--unproved", "leave out the nodes whose fencing an earlier drill has proved"))),
         Command("unblock", "cluster.quorum:unblock",
                 "fence the nodes that quorum is waiting for, so that resources start", (),
                 "unblock [-y] [--confirm-down]\nunblock --check\n\n"

@@ -26,10 +26,12 @@ def script_level() -> Level:
                 crmsh="better: also shows what the cluster would do"),
         Command("run", "script.wizards:run", "run a wizard and commit its configuration", (_SCRIPT, _VALUES),
                 "run SCRIPT NAME=VALUE…\n\nShows the statements and the resulting actions, asks for confirmation at "
-                "a terminal, and commits.\nWith the global option -n, nothing is committed.", changes=True,
+                "a terminal, and commits.\nWith the global option -n, nothing is committed.\n\nWith prepare=yes, some "
+                "wizards first check and prepare the hosts: they install packages, write\nfiles and set up the "
+                "replication. `script verify` prints those commands and files.", changes=True,
                 example="run virtual-ip id=web-ip ip=192.0.2.7",
                 crmsh="other: shows the statements and what the cluster would do, then asks at a terminal; it "
-                      "installs no packages"),
+                      "installs packages only with prepare=yes"),
         Command("json", "script.json_api:json_", "list, describe or run configuration wizards, with JSON output",
                 (Argument("SCRIPT|REQUEST", "scripts", optional=True, repeat=True),),
                 "json [SCRIPT…]\njson REQUEST\n\nREQUEST is a JSON array in crmsh's format: [\"list\"], [\"show\", "

@@ -22,7 +22,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
-from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, format_proof
+from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, format_proof, read_proofs
 from hashell.operations import drill as prediction
 from hashell.operations.actions import Action
 from hashell.operations.drill import Turn, find_wrong_reboots, name_resource, predict_turns, read_placement
@@ -59,6 +59,12 @@ def drill(session: Session, words: Arguments) -> None:
         raise failed("a CIB file has no nodes to test", "try: simulate --survive 1", reason="live-cluster-required")
     fences = not words.has("--standby")
     hosts = _choose_hosts(session, list(words), fences=fences)
+    if words.has("--unproved"):
+        proofs = read_proofs(session.cib().query)
+        hosts = [host for host in hosts if not proofs.get(host.name)]
+        if not hosts:
+            session.note("no drill is needed: an earlier one has proved the fencing of these nodes")
+            return
     session.note("checking the cluster's health")
     if problems := _find_problems(session):
         raise _unhealthy(problems, "the drill needs a healthy cluster, so nothing was changed")

@@ -6,9 +6,10 @@ from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.wizards import Wizard, WizardParameter, load_wizard, wizard_names
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.edit.statements import Mode
+from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.values.scalars import is_true
+from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.commit import commit_workspace
 from hashell.shell.commit_preview import show_plan, warn_of_risks
 from hashell.shell.diagnostics import WrongArguments
@@ -28,6 +29,10 @@ def show(session: Session, words: list[str]) -> None:
     session.out(f"{wizard.name}: {wizard.summary}\n\n{wizard.about}\n")
     for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14):
         session.out(line)
+    if wizard.preparation:
+        session.out("\nprepare=yes also prepares the hosts" + (", and takes:" if wizard.host_parameters else "."))
+        for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.host_parameters), 14):
+            session.out(line)
     needed = " ".join(f"{p.name}=…" for p in wizard.parameters if p.required)
     session.out(f"\nscript run {wizard.name} {needed}".rstrip())
 
@@ -58,8 +63,38 @@ def run(session: Session, words: list[str]) -> ExitCode:
     return _run(session, words, commit=True)
 
 
-# Parameters that tell crmsh's scripts how to reach the nodes. Wizards ignore them, because they only change the CIB.
+# Parameters that tell crmsh's scripts how to reach the nodes. Wizards ignore them, and use the cluster's logins.
 _IGNORED_PARAMETERS = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
+
+
+@dataclass(frozen=True)
+class Request:
+    """A wizard with the values that the user gave, apart from the options that all wizards have."""
+
+    wizard: Wizard
+    given: dict[str, str]
+    prepares: bool
+    is_dry_run: bool
+    expects_installation: bool  #: crmsh's install=yes
+
+
+def parse_request(words: list[str]) -> Request:
+    """Parse the arguments of `script run` or `script verify`. Raises HashellError."""
+    wizard = load_wizard(words[0])
+    given = parse_assignments(words[1:], "run SCRIPT NAME=VALUE…")
+    for name in [name for name in given if name in _IGNORED_PARAMETERS and not wizard.with_preparation().has(name)]:
+        del given[name]
+    options = {name: given.pop(name, "no") for name in ("prepare", "dry_run", "install") if not wizard.has(name)}
+    prepare = options.get("prepare", "no")
+    if boolean(prepare) is None:
+        raise failed(f"prepare={prepare} is neither yes nor no", "use prepare=yes", reason="invalid-value")
+    if is_true(prepare) and not wizard.preparation:
+        able = ", ".join(name for name in wizard_names() if load_wizard(name).preparation)
+        message = f"the wizard {wizard.name} cannot prepare hosts"
+        raise failed(message, f"leave out prepare=yes, or use one of: {able}", reason="unsupported-feature")
+    if is_true(prepare):
+        wizard = wizard.with_preparation()
+    return Request(wizard, given, is_true(prepare), is_true(options.get("dry_run")), is_true(options.get("install")))
 
 
 def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
@@ -69,21 +104,17 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
             "apply the changes with `configure commit`, or discard them with `configure refresh`",
             reason="uncommitted-changes",
         )
-    wizard = load_wizard(words[0])
-    given = parse_assignments(words[1:], "run SCRIPT NAME=VALUE…")
-    for name in [name for name in given if name in _IGNORED_PARAMETERS and not wizard.has(name)]:
-        del given[name]
-    if not wizard.has("install") and is_true(given.pop("install", None)):
-        session.tell(
-            Warned(
-                message=f"the wizard {wizard.name} installs no packages",
-                hint="install the required packages on every node yourself",
-            )
-        )
-    if not wizard.has("dry_run") and is_true(given.pop("dry_run", None)):
-        commit = False
+    request = parse_request(words)
+    wizard, given, commit = request.wizard, request.given, commit and not request.is_dry_run
+    if request.expects_installation and not request.prepares:
+        hint = "prepare=yes does" if wizard.preparation else "install the required packages on every node yourself"
+        session.tell(Warned(message=f"the wizard {wizard.name} installs no packages", hint=hint))
     if commit and session.terminal:
         _ask_missing(wizard, given)
+    if request.prepares:
+        from hashell.shell.commands.script.preparation import run_with_preparation
+
+        return run_with_preparation(session, wizard, given, commit=commit)
     text = wizard.generate(given)
     session.out(text.rstrip("\n"))
     session.out()

@@ -1,0 +1,1 @@
+"""Preparation of the hosts for the wizards that run with `prepare=yes`."""

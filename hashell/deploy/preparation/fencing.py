@@ -1,0 +1,233 @@
+"""Preparation of the nodes for fencing through management controllers, or with SBD."""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import shlex
+import ssl
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.host import Host, last_line
+from hashell.client.secrets.files import Copy, read_copies, write_copies
+from hashell.deploy.preparation.site import Facts, Node, Preparation, check_unused_disk, problem, read_disk
+from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage
+from hashell.deploy.sbd import host_operations
+from hashell.deploy.sbd.settings import parse_devices
+from hashell.model.cib.secret_references import Secret
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.secrets import PLACEHOLDER
+from hashell.model.text.decoding import decode_text
+from hashell.model.values.scalars import is_true
+
+_SECONDS = 10
+_CREDENTIALS = "check username= and the content of password_file="
+#: IPMI's Get Channel Authentication Capabilities, which needs no login.
+_IPMI_REQUEST = bytes.fromhex("0600ff07000000000000000000092018c88100388e04b5")
+
+
+class PowerFencing(Preparation):
+    """Installs a fence agent, stores its password as a secret, and tests each controller from the other nodes."""
+
+    page = "docs/recipes/fencing.md"
+    provides_fencing = True
+    agent = ""
+    default_port = 0
+
+    def inspect(self) -> None:
+        pairs = (item.partition("=") for item in self.values["controllers"].replace(",", " ").split())
+        self.controllers = {node: address for node, _, address in pairs}
+        self.port = int(self.values["port"] or self.default_port)
+        self.password, self._password_problem = "", "is empty"
+        try:
+            self.password = decode_text(Path(self.values["password_file"]).read_bytes()).rstrip("\r\n")
+        except OSError as error:
+            self._password_problem = f"cannot be read: {error.strerror}"
+        if "\n" in self.password or "\r" in self.password:
+            self.password, self._password_problem = "", "has more than one line"
+
+    def list_packages(self) -> list[str]:
+        return [self.agent.replace("fence_", "fence-agents-")]
+
+    def derive_values(self) -> dict[str, str]:
+        # With a third vote, the majority decides a partition, and a delay would only slow the recovery.
+        return {"password": PLACEHOLDER, "delay": "" if self.site.has_third_vote else "10s"}
+
+    def check(self) -> Iterator[Diagnostic]:
+        if found := list(self._check_parameters()):
+            yield from found
+            return
+        for problems in self.site.map_nodes(lambda node: list(self._check_reachable(node))).values():
+            found += problems
+        yield from found or self._check_logins()
+
+    def _check_parameters(self) -> Iterator[Diagnostic]:
+        names = list(self.site.hosts)
+        if sorted(self.controllers) != names or len(set(self.controllers.values())) < len(names):
+            example = " ".join(f"{name}=ADDRESS" for name in names)
+            message = f"controllers= must give each of the nodes {', '.join(names)} an address of its own"
+            yield problem(message, f'controllers="{example}"', reason="invalid-value")
+        if self.values["password"]:
+            message = "with prepare=yes, the password is not part of the command"
+            yield problem(message, "leave out password=, and use password_file=", reason="conflicting-arguments")
+        if not self.password:
+            message = f"password_file={self.values['password_file']} {self._password_problem}"
+            yield problem(message, "write the password into a file that only root can read", reason="cannot-read")
+
+    def _list_targets(self, node: Node) -> list[str]:
+        """Return the nodes that a node must be able to fence. Many servers cannot reach their own controller."""
+        return [name for name in self.controllers if name != node.name]
+
+    def _describe(self, target: str) -> str:
+        return f"the controller of {target} ({self.controllers[target]})"
+
+    def _check_reachable(self, node: Node) -> Iterator[Diagnostic]:
+        for target in self._list_targets(node):
+            probe = ["timeout", str(_SECONDS), "bash", "-c", self.build_probe(), self.controllers[target]]
+            if node.host.run(shlex.join(probe)).returncode:
+                message = f"{node.name} gets no answer from {self._describe(target)} on port {self.port}"
+                yield problem(message, "check the address, the route and any firewall", reason="host-unreachable")
+
+    def _check_logins(self) -> Iterator[Diagnostic]:
+        """Test each controller's login with the agent, on a peer that has it already, or else without it."""
+        equipped = self.site.map_nodes(lambda node: Facts.read(node.host, f"echo agent $(command -v {self.agent})"))
+        refused, unchecked = {}, []
+        for target in self.controllers:
+            peers = [node for node in self.site.nodes if node.name != target and equipped[node.name].get("agent")]
+            failure = self._read_status(peers[0].host, target) if peers else self.try_login(target)
+            if failure:
+                refused[target] = failure
+            elif failure is None:
+                unchecked.append(target)
+        if refused:
+            message = f"cannot use {', '.join(map(self._describe, refused))}: {next(iter(refused.values()))}"
+            yield problem(message, _CREDENTIALS, reason="fencing-failed")
+        elif unchecked:
+            message = f"the login to the controller of {', '.join(unchecked)} is checked once {self.agent} is installed"
+            yield Warned(message=message)
+
+    def _read_status(self, host: Host, target: str) -> str:
+        """Return why the agent on a host does not find the target powered on, or ""."""
+        options = {"action": "status", "ip": self.controllers[target], "ipport": self.port, **self.list_options()}
+        options |= {"username": self.values["username"], "password": self.password}
+        lines = "".join(f"{name}={value}\n" for name, value in options.items())
+        result = host.run(f"{SEARCH_PATH}; {self.agent} 2>&1", lines.encode())
+        if result.returncode == 2 and b"OFF" in result.stdout:
+            return f"it reports that its server is off, so it is not that of {target}"
+        errors = b"\n".join(line for line in result.stdout.splitlines() if b"ERROR" in line) or result.stdout
+        reason = last_line(errors).rpartition("ERROR: ")[2].replace(self.password, "****")
+        return reason if result.returncode else ""
+
+    def _test_controller(self, target: str, host: Host) -> None:
+        if failure := self._read_status(host, target):
+            message = f"{host.name} cannot use {self._describe(target)}: {failure}"
+            raise failed(message, _CREDENTIALS, reason="fencing-failed")
+
+    def list_stages(self) -> list[Stage]:
+        tests = {
+            node.name: [
+                Call(f"test {self._describe(target)} with {self.agent}", partial(self._test_controller, target))
+                for target in self._list_targets(node)
+            ]
+            for node in self.site.nodes
+        }
+        copy = Copy.from_value(self.password)
+        copies = {Secret(f"{self.values['id']}-{target}", "password"): copy for target in self.controllers}
+        store = Call(
+            "store the controllers' password as a secret",
+            lambda host: write_copies(host, copies),
+            lambda host: read_copies(host, copies) == copies,
+        )
+        return [tests, self.site.on_all(store)]
+
+    def list_options(self) -> dict[str, str]:
+        """Return the agent's parameters other than the address and the credentials."""
+        raise NotImplementedError
+
+    def build_probe(self) -> str:
+        """Return a bash script that succeeds if the controller at $0 answers. A bare host has little else."""
+        raise NotImplementedError
+
+    def try_login(self, target: str) -> str | None:
+        """Return why a controller refuses the login, "" if it accepts it, or None if only the agent can tell."""
+        return None
+
+
+class Redfish(PowerFencing):
+    agent, default_port = "fence_redfish", 443
+
+    def list_options(self) -> dict[str, str]:
+        return {"ssl_insecure": "1"} if is_true(self.values["ssl_insecure"]) else {}
+
+    def build_probe(self) -> str:
+        return f"exec 3<>/dev/tcp/$0/{self.port}"
+
+    def try_login(self, target: str) -> str | None:
+        context = ssl.create_default_context()
+        if self.list_options():
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        login = base64.b64encode(f"{self.values['username']}:{self.password}".encode()).decode()
+        connection = http.client.HTTPSConnection(self.controllers[target], self.port, timeout=_SECONDS, context=context)
+        try:
+            connection.request("GET", "/redfish/v1/Systems", headers={"Authorization": f"Basic {login}"})
+            status = connection.getresponse().status
+        except (OSError, http.client.HTTPException):
+            return None
+        finally:
+            connection.close()
+        if status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN):
+            return f"the login as {self.values['username']} is refused"
+        return "" if status == http.client.OK else None
+
+
+class Ipmi(PowerFencing):
+    agent, default_port = "fence_ipmilan", 623
+
+    def list_options(self) -> dict[str, str]:
+        return {"lanplus": "1"}
+
+    def build_probe(self) -> str:
+        request = "".join(f"\\x{byte:02x}" for byte in _IPMI_REQUEST)
+        ask = f'printf "{request}" >&3; test "$(timeout 3 head -c 1 <&3 | wc -c)" = 1'
+        return f"exec 3<>/dev/udp/$0/{self.port} && for try in 1 2 3; do {ask} && exit; done; exit 1"
+
+
+class Sbd(Preparation):
+    """Installs sbd, and leaves the disks, the watchdog and the timeouts to `cluster init sbd`."""
+
+    page = "docs/operate/fencing.md"
+    provides_fencing = True
+
+    def inspect(self) -> None:
+        self._devices = list(parse_devices(self.values["devices"].split(",")))
+        self._erased = self.values["erase"].replace(",", " ").split()
+
+    def list_packages(self) -> list[str]:
+        return ["sbd", "fence-agents-sbd", "pacemaker-common"]
+
+    def check(self) -> Iterator[Diagnostic]:
+        for problems in self.site.map_nodes(lambda node: list(self._check_node(node))).values():
+            yield from problems
+
+    def _check_node(self, node: Node) -> Iterator[Diagnostic]:
+        for path in self._devices:
+            # `cluster init sbd` keeps the header of a disk that other clusters use.
+            if node.host.run(f"head -c 8 {shlex.quote(path)}").stdout != b"SBD_SBD_":
+                yield from check_unused_disk(node.name, path, read_disk(node.host, path), self._erased)
+        watchdog = self.values["watchdog"]
+        device, driver = (watchdog, "") if watchdog.startswith("/") else (host_operations.WATCHDOG, watchdog)
+        try:
+            host_operations.check_watchdog(node.host, device, driver)
+        except HashellError as error:
+            yield problem(error.diagnostics[0].text(), "name a device or driver with watchdog=", reason="no-watchdog")
+
+    def list_stages(self) -> list[Stage]:
+        erased = [shlex.quote(path) for path in self._devices if path in self._erased]
+        return [{self.site.nodes[0].name: [Command(f"erase {path}", f"wipefs --all {path}") for path in erased]}]
+
+    def list_command(self) -> list[str]:
+        watchdog = ["-w", self.values["watchdog"]] if self.values["watchdog"] else []
+        return ["cluster", "init", "sbd", *(word for path in self._devices for word in ("-s", path)), *watchdog]

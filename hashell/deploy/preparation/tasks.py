@@ -1,0 +1,122 @@
+"""The tasks that prepare a host. Each can be shown without running it, and is safe to repeat."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from pathlib import Path
+
+from hashell.client.diagnostics import failed
+from hashell.client.host import Host, last_line, map_hosts
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
+from hashell.lightclass import dataclass, field, replace
+
+#: A base backup or a resynchronization takes as long as the data needs. SSH notices a lost host by itself.
+_SECONDS = 7 * 86400.0
+# A command survives the SSH connection of an interrupted run, so the next run waits for it.
+_LOCK = "/run/lock/hashell-prepare"
+SEARCH_PATH = "PATH=$PATH:/usr/sbin:/sbin"
+
+
+@dataclass(frozen=True)
+class Command:
+    """A shell script, which ends at its first failed command."""
+
+    title: str
+    script: str
+    done: str = ""  #: succeeds if there is nothing to do
+    password: str = field(default="", repr=False)  #: reaches the script as $password, through standard input
+
+    def list_lines(self) -> list[str]:
+        return self.script.strip().splitlines()
+
+    def is_done(self, host: Host) -> bool:
+        return bool(self.done) and _run_locked(host, self.done)[0]
+
+    def run(self, host: Host) -> None:
+        read = "IFS= read -r password\n" if self.password else ""
+        succeeded, output = _run_locked(host, read + self.script, f"{self.password}\n".encode())
+        if not succeeded:
+            raise failed(
+                f"{host.name}: cannot {self.title}: {last_line(output)}",
+                "correct that, then repeat the command, which continues here",
+                reason="program-failed",
+            )
+
+
+@dataclass(frozen=True)
+class File:
+    """A configuration file that everyone may read."""
+
+    path: str
+    text: str
+
+    @property
+    def title(self) -> str:
+        return f"write {self.path}"
+
+    def list_lines(self) -> list[str]:
+        return [f"cat >{self.path} <<'END'", *self.text.splitlines(), "END"]
+
+    def is_done(self, host: Host) -> bool:
+        return host.read_optional(Path(self.path)) == self.text.encode()
+
+    def run(self, host: Host) -> None:
+        host.write(Path(self.path), self.text.encode())
+
+
+@dataclass(frozen=True)
+class Call:
+    """A task that hashell performs itself."""
+
+    title: str
+    run: Callable[[Host], object]
+    is_done: Callable[[Host], bool] = field(default=lambda host: False)
+
+    def list_lines(self) -> list[str]:
+        return []
+
+
+Task = Command | File | Call
+#: The tasks of each node. The nodes work in parallel, and a stage begins when all have finished the previous one.
+Stage = Mapping[str, Sequence[Task]]
+
+
+def _run_locked(host: Host, script: str, data: bytes = b"") -> tuple[bool, bytes]:
+    """Run a script after any earlier one on the host has ended, and return its success and output."""
+    locked = shlex.join(["flock", "--close", _LOCK, "sh", "-ec", f"cd /; umask 022\n{script}"])
+    result = replace(host, seconds=_SECONDS).run(f"{SEARCH_PATH}; {locked} 2>&1", data)
+    return result.returncode == 0, result.stdout
+
+
+def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Sequence[Stage]) -> None:
+    """Run the tasks that are not done yet, and report each. Raises HashellError."""
+    names = {host.name: name for name, host in hosts.items()}
+
+    def run_stage(stage: Stage) -> None:
+        def run_tasks(host: Host) -> None:
+            for task in stage.get(names[host.name], ()):
+                if not task.is_done(host):
+                    note(progress, f"{names[host.name]}: {task.title}")
+                    mark_changed(progress)
+                    task.run(host)
+
+        map_hosts(hosts.values(), run_tasks)
+
+    for stage in stages:
+        run_stage(stage)
+    # A drill may cut the power next.
+    map_hosts(hosts.values(), lambda host: replace(host, seconds=_SECONDS).run("sync"))
+
+
+def describe_stages(stages: Sequence[Stage]) -> Iterator[str]:
+    """Yield each task with its commands or file content. A task that several nodes share appears once."""
+    for stage in stages:
+        for position in range(max(map(len, stage.values()), default=0)):
+            shared: dict[tuple[str, ...], list[str]] = {}
+            for name, tasks in stage.items():
+                for task in tasks[position : position + 1]:
+                    shared.setdefault((task.title, *task.list_lines()), []).append(name)
+            for (title, *lines), names in shared.items():
+                yield f"{', '.join(names)}: {title}"
+                yield from (f"    {line}".rstrip() for line in lines)

@@ -1,0 +1,149 @@
+"""Scripts whose wizards prepare hosts: checks the hosts for all lines before the first one runs, and the dry run.
+
+These scripts may create their cluster, so neither can use a copy of the CIB.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from hashell.client.diagnostics import Note
+from hashell.deploy.preparation.site import Site, problem
+from hashell.deploy.prerequisites import refuse, survey_new_cluster
+from hashell.lightclass import replace
+from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.exit_codes import ExitCode
+from hashell.model.query import CibQuery
+from hashell.shell.command_options import Arguments
+from hashell.shell.commands.cluster.setup import describe_init, parse_options
+from hashell.shell.commands.script.preparation import Job, read_site
+from hashell.shell.commands.script.wizards import parse_request
+from hashell.shell.script_files import Call, parse_script
+from hashell.shell.session import Session
+
+_WIZARD_COMMANDS = ("script run", "script verify")
+
+
+def check_hosts(session: Session, text: str, file: str) -> ExitCode:
+    """If a script prepares hosts, make it strict and raise HashellError with all its missing prerequisites."""
+    if calls := _parse(session, text, file):
+        session.options.strict = True  # each line builds on the previous one
+        session.note("checking the hosts")
+        Preflight(session).run(calls)
+    return ExitCode.OK
+
+
+def preview_site(session: Session, text: str, file: str) -> ExitCode | None:
+    """Check a script that prepares hosts, and print its commands and files. Return None for any other script."""
+    calls = _parse(session, text, file)
+    if not calls:
+        return None
+    lines = [*Preflight(session).run(calls), "dry run: nothing was changed"]
+    if session.output.form == "text":
+        session.out("\n".join(lines))
+    else:
+        session.output.document("dry-run", int(ExitCode.OK), lines, changed=False)
+    return ExitCode.OK
+
+
+def _parse(session: Session, text: str, file: str) -> list[Call]:
+    """Return the commands of a script if a wizard among them prepares hosts. Raises HashellError for its errors."""
+    calls, found = parse_script(text, file, session.stack)
+    if not any(map(_prepares, calls)):
+        return []
+    if errors := [each for each in found if each.severity is Severity.ERROR]:
+        raise HashellError(*errors, exit_code=ExitCode.DATAERR)
+    return calls
+
+
+def _prepares(call: Call) -> bool:
+    if call.name not in _WIZARD_COMMANDS:
+        return False
+    try:
+        return parse_request(call.arguments).prepares
+    except HashellError:  # a mistyped wizard must stop the script before `cluster init`
+        return any(word.startswith("prepare=") for word in call.arguments)
+
+
+class Preflight:
+    """Goes through the commands of a script, keeping track of the cluster that each will find."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._problems: list[Diagnostic] = []
+        self._site: Site | None = None
+        self._query: CibQuery | None = None
+        self._obstacle = ""  # why the remaining wizards cannot be checked in advance
+        self._may_fence = False
+
+    def run(self, calls: Sequence[Call]) -> list[str]:
+        """Return the description of what the commands would do. Raises HashellError with all problems."""
+        lines = []
+        for call in calls:
+            count = len(self._problems)
+            lines.append(f"line {call.place.line}: {call.name}" if call.place and call.place.file else call.name)
+            try:
+                lines += [f"  {line}".rstrip() for line in self._check(call)]
+            except HashellError as error:
+                self._problems += [each for each in error.diagnostics if each.severity is Severity.ERROR]
+            if call.place and call.place.file:
+                self._problems[count:] = [each.copy_with(place=call.place) for each in self._problems[count:]]
+        refuse(self._problems)
+        return lines
+
+    def _check(self, call: Call) -> Iterator[str]:
+        if call.name == "cluster init" and isinstance(call.arguments, Arguments) and not call.arguments:
+            yield from self._check_init(call.arguments)
+        elif _prepares(call):
+            yield from self._check_wizard(call)
+        else:
+            yield "not simulated"
+            if call.level.startswith("configure") or call.name in _WIZARD_COMMANDS:
+                self._may_fence = True
+            elif not call.command.read_only and call.level != "options":
+                self._obstacle = self._obstacle or f"`{call.name}` may change the hosts"
+
+    def _check_init(self, arguments: Arguments) -> Iterator[str]:
+        self._obstacle = "`cluster init` cannot reach all hosts"
+        options = parse_options(arguments, "init")
+        # A password login would authorize a key.
+        options.terminal = self._session.terminal and not self._session.options.dry_run
+        survey = survey_new_cluster(self._session.tell, options)
+        if survey.is_created:
+            self._obstacle = "the cluster is stopped"
+            with suppress(HashellError):
+                self._session.cib()
+                self._obstacle = ""
+            yield f"cluster {options.cluster} exists already"
+            return
+        self._problems += [*survey.problems, *map(_as_error, survey.warnings)]
+        if survey.is_complete:
+            votes = len(survey.hosts) + bool(options.device)
+            self._site = Site.read(survey.nodes, survey.addresses, votes=votes, has_fencing=bool(options.disks))
+            self._obstacle = ""
+        if self._session.options.dry_run and not survey.problems:
+            yield from describe_init(options, survey)
+
+    def _check_wizard(self, call: Call) -> Iterator[str]:
+        request = parse_request(call.arguments)
+        had_fencing, self._may_fence = self._may_fence, True  # a fencing wizard's own problems are reported once
+        request.wizard.values(request.given)
+        if self._obstacle:
+            self._session.tell(Note(message=f"{request.wizard.name} is not checked yet: {self._obstacle}"))
+            yield f"not simulated, because {self._obstacle}"
+            return
+        if self._site is None:
+            self._obstacle = "the cluster cannot be inspected"
+            self._site, self._query, self._obstacle = read_site(self._session), self._session.cib().query, ""
+        site = replace(self._site, has_fencing=self._site.has_fencing or had_fencing)
+        job = Job(request.wizard, request.given, site, self._query)
+        self._may_fence = had_fencing or job.preparation.provides_fencing
+        self._problems += job.problems
+        if not job.problems:
+            self._session.tell(*job.warnings)
+            yield from job.describe()
+
+
+def _as_error(warning: Diagnostic) -> Diagnostic:
+    return problem(warning.text(), warning.remedy(), reason="cluster-unhealthy")

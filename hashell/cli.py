@@ -210,7 +210,7 @@ def _preview_input(session: Session, script: str, words: list[str]) -> ExitCode:
             raise HashellError(*error.diagnostics, exit_code=ExitCode.INVALID_PARAM) from None
     commands = shlex.join(words) if words else text or ""
     if "prepare=" in commands:
-        from hashell.shell.site_scripts import preview_site
+        from hashell.shell.commands.cluster.site_scripts import preview_site
 
         if (code := preview_site(session, commands, "" if words else script or "stdin")) is not None:
             return code

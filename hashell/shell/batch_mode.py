@@ -52,8 +52,7 @@ def run_file(session: Session, path: str, text: str | None = None) -> ExitCode:
     if kind is Kind.CONFIGURE_SCRIPT and (code := run_line(session, words_as_line(["configure"]))):
         return code
     if "prepare=" in text and not session.options.dry_run:
-        from hashell.shell.site_scripts import check_hosts
-
+        check_hosts = load_handler("cluster.site_scripts:check_hosts")
         if code := run_reporting_errors(session, partial(check_hosts, session, text, file)):
             return code
     return ScriptRun(session, text, file).run()

@@ -11,6 +11,7 @@ from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.commit import commit_workspace
+from hashell.shell.command_table import load_handler
 from hashell.shell.commit_preview import show_plan, warn_of_risks
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.output import format_table
@@ -112,9 +113,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     if commit and session.terminal:
         _ask_missing(wizard, given)
     if request.prepares:
-        from hashell.shell.commands.script.preparation import run_with_preparation
-
-        return run_with_preparation(session, wizard, given, commit=commit)
+        return ExitCode(load_handler("cluster.preparation:run_with_preparation")(session, wizard, given, commit=commit))
     text = wizard.generate(given)
     session.out(text.rstrip("\n"))
     session.out()

@@ -16,8 +16,8 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.shell.command_options import Arguments
+from hashell.shell.commands.cluster.preparation import Job, read_site
 from hashell.shell.commands.cluster.setup import describe_init, parse_options
-from hashell.shell.commands.script.preparation import Job, read_site
 from hashell.shell.commands.script.wizards import parse_request
 from hashell.shell.script_files import Call, parse_script
 from hashell.shell.session import Session

@@ -14,7 +14,7 @@ from hashell.lightclass import dataclass
 from hashell.model.diagnostics import Diagnostic, HashellError, Place, Severity
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.model.text.spelling import closest_match
-from hashell.shell.command_table import Command, Level
+from hashell.shell.command_table import Command, Level, load_handler
 from hashell.shell.dispatch import HELP, change_level, is_navigation, match_child, run_line
 from hashell.shell.session import Options, Session
 from hashell.shell.statements import normalize_statement
@@ -99,6 +99,11 @@ class Call:
     def name(self) -> str:
         return f"{self.level} {self.command.name}".strip()
 
+    @property
+    def may_prepare_hosts(self) -> bool:
+        is_wizard = self.name in ("script run", "script verify")
+        return is_wizard and any(word.startswith("prepare=") for word in self.arguments)
+
 
 class _CheckSession(Session):
     """A session that looks up and parses commands as usual, but collects the errors and calls no handler."""
@@ -115,6 +120,8 @@ class _CheckSession(Session):
 
     def invoke(self, command: Command, arguments: list[Any]) -> None:
         self.calls.append(Call(self.path(), command, arguments, self.place))
+        if self.calls[-1].may_prepare_hosts:
+            load_handler("script.wizards:check_request")(arguments)
         if command.statement:
             may_define_node = len(arguments) < 3 or arguments[2].text in ("attributes", "utilization")
             if words := normalize_statement(self.root, arguments, lambda _: may_define_node):

@@ -13,6 +13,7 @@ import pytest
 
 from hashell.cli import main
 from hashell.stack.embedded.initial_cib import first_cib
+from tests.support.examples import CONFIGURATIONS
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 EMPTY = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="1" num_updates="0" admin_epoch="0"
@@ -87,7 +88,7 @@ def test_every_example_can_be_loaded_into_a_new_embedded_cluster(
 ) -> None:
     """Most examples need -F because their agents may be missing. The one written for embedded clusters does not."""
     monkeypatch.setenv("CIB_file", str(tmp_path / "cib.xml"))
-    for path in sorted(EXAMPLES.glob("*.crm")):
+    for path in CONFIGURATIONS:
         (tmp_path / "cib.xml").write_text(NEW)
         force = () if path.stem == "web-cluster" else ("-F",)
         assert main([*force, "configure", "load", method, f"examples/{path.name}"]) == 0

@@ -7,10 +7,11 @@ from pathlib import Path
 import pytest
 
 from hashell import api
-from tests.examples.test_examples import EXAMPLES, Site
+from tests.examples.test_examples import Site
+from tests.support.examples import CONFIGURATIONS
 
 
-@pytest.mark.parametrize("example", sorted(EXAMPLES.glob("*.crm")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("example", CONFIGURATIONS, ids=lambda path: path.stem)
 def test_second_apply_changes_nothing(example: Path, tmp_path: Path) -> None:
     site, text = Site(tmp_path, 4), example.read_text()
     with api.connect(file=site.path) as cluster:

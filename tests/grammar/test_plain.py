@@ -20,6 +20,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import parse
 from tests.conformance import crm_vectors
 from tests.conformance.scheduler_runner import cases_dir
+from tests.support.examples import CONFIGURATIONS
 
 REPO = Path(__file__).resolve().parents[2]
 PLAIN = """\
@@ -96,7 +97,7 @@ def test_fast_path_declines_other_statements(line: str) -> None:
 
 
 def test_fast_path_matches_the_grammar_on_vectors_and_examples(monkeypatch: pytest.MonkeyPatch) -> None:
-    texts = {path.name: path.read_text(errors="replace") for path in sorted((REPO / "examples").glob("*.crm"))}
+    texts = {path.name: path.read_text(errors="replace") for path in CONFIGURATIONS}
     texts |= {name: case["input.crm"] for name, case in list(crm_vectors.load().items())[::3]}
     read = 0
     for name, text in texts.items():

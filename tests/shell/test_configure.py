@@ -10,6 +10,7 @@ import pytest
 
 from hashell.client.diagnostics import UnreadableFile
 from hashell.operations.commit import commit_workspace
+from tests.support.examples import CONFIGURATIONS
 from tests.support.hashellcommand import Hashell
 
 TWO = "primitive a Dummy\nprimitive b Dummy\ngroup g a b\n"
@@ -256,7 +257,7 @@ def test_bad_arguments_give_an_error(hashell: Hashell, words: list[str], message
 
 
 def test_every_example_loads(hashell: Hashell, tmp_path: Path) -> None:
-    for path in sorted((Path(__file__).parents[2] / "examples").glob("*.crm")):
+    for path in CONFIGURATIONS:
         result = hashell("-F", "configure", "load", "replace", str(path))
         assert result.code == 0, f"{path.name}: {result.err}"
         if "stonith:" in path.read_text():  # the others leave fencing to the reader, which verify finds

@@ -14,7 +14,9 @@ from hashell.lightclass import dataclass, field, replace
 #: A base backup or a resynchronization takes as long as the data needs. SSH notices a lost host by itself.
 _SECONDS = 7 * 86400.0
 # A command survives the SSH connection of an interrupted run, so the next run waits for it.
-_LOCK = "/run/lock/hashell-prepare"
+_LOCK = "/run/hashell-prepare.lock"
+# A drill may cut the power next.
+_FLUSH = "sync"
 SEARCH_PATH = "PATH=$PATH:/usr/sbin:/sbin"
 
 
@@ -105,8 +107,7 @@ def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Se
 
     for stage in stages:
         run_stage(stage)
-    # A drill may cut the power next.
-    map_hosts(hosts.values(), lambda host: replace(host, seconds=_SECONDS).run("sync"))
+    map_hosts(hosts.values(), lambda host: replace(host, seconds=_SECONDS).run(_FLUSH))
 
 
 def describe_stages(stages: Sequence[Stage]) -> Iterator[str]:

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 import pytest
 from lxml import etree
 
-from hashell.authoring.example_configs import EXAMPLES
 from hashell.authoring.forms.factory import form_of
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import object_id
@@ -17,6 +16,7 @@ from hashell.tui.draft.draft import put_statements
 from tests.authoring.forms.desk import DESK, PARSER, configured
 from tests.conformance.crm_vectors import load
 from tests.conformance.scheduler_runner import cases_dir
+from tests.support.examples import CONFIGURATIONS
 
 CASES = cases_dir() / "xml"
 #: A field that every object of a kind has, and a value that it never has.
@@ -33,7 +33,7 @@ def _parsed(text: str) -> Configuration:
 
 
 def _examples() -> Iterator[tuple[str, Configuration]]:
-    for path in sorted(EXAMPLES.glob("*.crm")):
+    for path in CONFIGURATIONS:
         yield path.stem, configured(path.read_text())
 
 

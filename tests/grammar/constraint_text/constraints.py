@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
@@ -11,8 +10,7 @@ from hashell.model.cib.document import empty_cib
 from hashell.model.text.xml_format import parse
 from tests.conformance import crm_vectors
 from tests.conformance.scheduler_runner import cases_dir
-
-EXAMPLES = Path(__file__).parents[3] / "examples"
+from tests.support.examples import CONFIGURATIONS
 
 
 def configured(text: str) -> Configuration:
@@ -27,7 +25,7 @@ def recorded() -> Iterator[tuple[str, Configuration]]:
     for name, case in crm_vectors.load().items():
         if "<constraints>" in case["cib.xml"]:
             yield name, Configuration(parse(case["cib.xml"].encode()))
-    for path in sorted(EXAMPLES.glob("*.crm")):
+    for path in CONFIGURATIONS:
         yield path.name, configured(path.read_text(encoding="utf-8"))
 
 

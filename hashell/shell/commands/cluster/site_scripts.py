@@ -22,8 +22,6 @@ from hashell.shell.commands.script.wizards import parse_request
 from hashell.shell.script_files import Call, parse_script
 from hashell.shell.session import Session
 
-_WIZARD_COMMANDS = ("script run", "script verify")
-
 
 def check_hosts(session: Session, text: str, file: str) -> ExitCode:
     """If a script prepares hosts, make it strict and raise HashellError with all its missing prerequisites."""
@@ -58,12 +56,10 @@ def _parse(session: Session, text: str, file: str) -> list[Call]:
 
 
 def _prepares(call: Call) -> bool:
-    if call.name not in _WIZARD_COMMANDS:
-        return False
     try:
-        return parse_request(call.arguments).prepares
+        return call.may_prepare_hosts and parse_request(call.arguments).prepares
     except HashellError:  # a mistyped wizard must stop the script before `cluster init`
-        return any(word.startswith("prepare=") for word in call.arguments)
+        return True
 
 
 class Preflight:
@@ -99,7 +95,7 @@ class Preflight:
             yield from self._check_wizard(call)
         else:
             yield "not simulated"
-            if call.level.startswith("configure") or call.name in _WIZARD_COMMANDS:
+            if call.level in ("configure", "script"):
                 self._may_fence = True
             elif not call.command.read_only and call.level != "options":
                 self._obstacle = self._obstacle or f"`{call.name}` may change the hosts"
@@ -128,7 +124,6 @@ class Preflight:
     def _check_wizard(self, call: Call) -> Iterator[str]:
         request = parse_request(call.arguments)
         had_fencing, self._may_fence = self._may_fence, True  # a fencing wizard's own problems are reported once
-        request.wizard.values(request.given)
         if self._obstacle:
             self._session.tell(Note(message=f"{request.wizard.name} is not checked yet: {self._obstacle}"))
             yield f"not simulated, because {self._obstacle}"

@@ -98,6 +98,12 @@ def parse_request(words: list[str]) -> Request:
     return Request(wizard, given, is_true(prepare), is_true(options.get("dry_run")), is_true(options.get("install")))
 
 
+def check_request(words: list[str]) -> None:
+    """Raise HashellError if the arguments of `script run` are wrong or incomplete."""
+    request = parse_request(words)
+    request.wizard.values(request.given)
+
+
 def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     if session.pending:
         raise failed(

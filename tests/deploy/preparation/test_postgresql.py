@@ -1,0 +1,85 @@
+"""Which database the PostgreSQL wizard keeps, and its agreement with the recipe."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from hashell.deploy.preparation.postgresql import PostgresqlPaf
+from hashell.deploy.preparation.tasks import describe_stages
+from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
+from tests.docs.walkthroughs import REPO
+
+NONE = "package installed postgresql-17\n"
+EMPTY = f"{NONE}instance 17/main\nport 5432\ndatadir /var/lib/postgresql/17/main\nincludes yes\nsize 100\n"
+FIRST, SECOND = f"{EMPTY}data yes\nsystem 1\n", f"{EMPTY}data yes\nsystem 2\n"
+COPY_OF_FIRST = f"{FIRST}copy yes\n"
+
+
+def inspect_nodes(*instances, **given):
+    hosts = [StubHost(f"node{number}", {"pg_lsclusters": each}) for number, each in enumerate(instances, 1)]
+    return inspect(PostgresqlPaf, "postgresql-paf", build_site(*hosts), ip="192.0.2.104", **given)
+
+
+def describe(preparation):
+    return "\n".join(describe_stages(preparation.list_stages()))
+
+
+@pytest.mark.parametrize(
+    ("instances", "erase", "primary"),
+    [
+        ((NONE, NONE, NONE), "", "node1"),
+        ((EMPTY, FIRST, NONE), "", "node2"),
+        ((COPY_OF_FIRST, COPY_OF_FIRST, FIRST), "", "node3"),
+        ((EMPTY, COPY_OF_FIRST, NONE), "", "node2"),
+        ((FIRST, SECOND, NONE), "node1", "node2"),
+    ],
+)
+def test_database_with_data_becomes_the_primary(instances, erase, primary):
+    preparation = inspect_nodes(*instances, erase=erase)
+    assert (list_reasons(preparation), preparation.primary) == ([], primary)
+
+
+@pytest.mark.parametrize(
+    ("instances", "erase", "reason"),
+    [
+        ((FIRST, SECOND, NONE), "", "disk-in-use"),
+        ((FIRST, FIRST, NONE), "", "disk-in-use"),
+        ((FIRST, SECOND, SECOND), "node2", "disk-in-use"),
+        ((SECOND, COPY_OF_FIRST, NONE), "", "disk-in-use"),
+        ((FIRST, NONE, NONE), "node4", "no-such-node"),
+        ((FIRST, NONE, NONE), "node1,node2,node3", "conflicting-arguments"),
+        ((f"{FIRST}standby yes", NONE, NONE), "", "unsupported-feature"),
+        ((FIRST, f"{EMPTY}instance 17/other", NONE), "", "unsupported-feature"),
+        ((f"{FIRST}override synchronous_standby_names", NONE, NONE), "", "conflicting-arguments"),
+        ((FIRST, f"{NONE}free 100", NONE), "", "cannot-write"),
+        ((NONE, NONE), "", "unsupported-feature"),
+    ],
+)
+def test_unclear_or_unsafe_situation_is_refused(instances, erase, reason):
+    assert list_reasons(inspect_nodes(*instances, erase=erase)) == [reason]
+
+
+def test_only_an_unused_copy_of_the_primary_is_deleted():
+    deletion = re.compile(r"rm -r /var/lib/postgresql/17/main$", re.MULTILINE)
+    assert not deletion.search(describe(inspect_nodes(FIRST, SECOND, EMPTY, erase="node2")))
+    assert len(deletion.findall(describe(inspect_nodes(FIRST, COPY_OF_FIRST, EMPTY)))) == 1
+
+
+def test_existing_database_admits_no_further_clients():
+    assert "host all all" not in describe(inspect_nodes(FIRST, NONE, NONE))
+    assert "host all all 10.0.0.0/8" in describe(inspect_nodes(FIRST, NONE, NONE, clients="10.0.0.0/8"))
+
+
+def test_manual_steps_make_the_same_settings():
+    wizard = describe(inspect_nodes(NONE, NONE, NONE, user="replicator"))
+    manual = (REPO / "docs/recipes/postgresql-paf.md").read_text().split("## Setup\n")[1].partition("\n## ")[0]
+    settings = r"\b[a-z_]+ = (?:'[^']*'|\w+)|host \w+ \w+ [\w./]+ [\w-]+|ExecStartPre=[\w ]+|TimeoutStartSec=\w+"
+
+    def read(text):
+        found = set(re.findall(settings, re.sub(r"application_name=\w+", "", text.replace('"', ""))))
+        return {each for each in found if not each.startswith("rolname")}
+
+    assert read(wizard) == read(manual)
+    assert len(read(wizard)) == 12

@@ -67,7 +67,7 @@ def _list_database_excerpts(page: str) -> tuple[Excerpt, ...]:
 class Walkthrough(Enum):
     """A sequence of excerpts that runs on one set of hosts."""
 
-    FIRST_CLUSTER = (Excerpt("docs/start/first-cluster.md"),)
+    FIRST_CLUSTER = (Excerpt("docs/start/manual-setup.md"),)
     QUORUM_DEVICE = (Excerpt(_QUORUM, "Using a quorum device"),)
     FAST_FAILOVER = (Excerpt("docs/operate/fast-failover.md"),)
     REMOTE_NODES = (Excerpt("docs/operate/remote-nodes.md"),)

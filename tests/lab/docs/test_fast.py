@@ -10,7 +10,7 @@ from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness.peerlab import Host
 from tests.lab.harness.website import Website, run
 
-#: As docs/start/first-cluster.md has them, for three nodes.
+#: As docs/start/manual-setup.md has them, for three nodes.
 _FENCING = """\
 primitive power-node{0} stonith:fence_redfish params ip=192.0.2.20{0} username=lab password=secret ssl_insecure=1 \
 pcmk_host_list=node{0} op monitor interval=60s timeout=30s

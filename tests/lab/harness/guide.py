@@ -16,7 +16,7 @@ from tests.lab.harness import extras
 from tests.lab.harness.peerlab import REPO, Host, LabError, wait_for
 from tests.support.shown import missing_line
 
-GUIDE = REPO / "docs/start/first-cluster.md"
+GUIDE = REPO / "docs/start/manual-setup.md"
 _PROMPT = re.compile(r"^(all|both|node1|node2|node3|witness|web1|web2)# (.+)$")
 _HERE = re.compile(r"<<'(\w+)'")
 #: Commands that change nothing are repeated until they print what they should, as a reader would do.

@@ -2,7 +2,7 @@
 
     python -m tests.conformance.record_difference NAME FILE [crm_simulate arguments …]
 
-Needs root and the peerlab image.
+Needs root and the peerlab image. The outputs are those of the Pacemaker in Debian's sid.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from pathlib import Path
 
 from lxml import etree
 
+from tests.lab.harness.extras import pacemaker_layer
 from tests.lab.harness.simulate_peer import Peer
 
 CASES = Path(__file__).resolve().parent / "scheduler"
@@ -22,7 +23,7 @@ def record(name: str, cib: bytes, args: list[str]) -> None:
     """Write `NAME/input.xml`, `args` and Pacemaker's outputs."""
     folder = CASES / name
     folder.mkdir(parents=True, exist_ok=True)
-    with Peer() as peer:
+    with Peer(str(pacemaker_layer("sid"))) as peer:
         outputs = peer.run(cib, args)
     if outputs["rc"].strip() not in ("0", "1"):
         raise SystemExit(f"the peer ended with {outputs['rc'].strip()}")

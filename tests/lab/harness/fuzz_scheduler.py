@@ -6,6 +6,9 @@ Needs root and the peerlab image. For each seed that differs, the differing outp
 minimised unless `--no-minimise` is given. `--seed N` runs one seed and prints both outputs, and `--processes N` sets
 the number of workers. Nothing is stored unless `--out FOLDER` keeps the inputs of the differing seeds. For every tenth
 seed, hashell gets the newer names of the cluster options.
+
+The peer is the Pacemaker of Debian's sid, or of `--suite`. Debian 13's 3.0.0 differs on a few seeds, by bugs that later
+releases have fixed.
 """
 
 from __future__ import annotations
@@ -33,6 +36,7 @@ from lxml import etree
 
 from hashell.shell.simulate import main as simulate
 from tests.conformance.scheduler_runner import _graph_lines
+from tests.lab.harness.extras import pacemaker_layer
 from tests.lab.harness.random_cluster import Cluster, Element
 from tests.lab.harness.random_constraints import add_constraints, add_tickets, add_topology
 from tests.lab.harness.random_status import add_status
@@ -129,12 +133,13 @@ def _filter_output(text: str) -> list[str]:
 
 def sides_of(peer: dict[str, str], own: dict[str, str]) -> dict[str, tuple[list[str], list[str]]]:
     """Return both outputs of each kind as comparable lists of lines."""
+    peer_graph = peer["exp"].replace(" fencing-timeout=", " stonith-timeout=")  # renamed in Pacemaker 3.0.2
     return {
         "rc": ([peer["rc"].strip()], [own["rc"]]),
         "summary": (_filter_output(peer["summary"]), _filter_output(own["summary"])),
         "scores": (_sorted(peer["scores"]), _sorted(own["scores"])),
         "dot": (sorted(set(peer["dot"].splitlines())), sorted(set(own["dot"].splitlines()))),
-        "exp": (_graph_lines(peer["exp"]), _graph_lines(own["exp"])),
+        "exp": (_graph_lines(peer_graph), _graph_lines(own["exp"])),
     }
 
 
@@ -276,6 +281,7 @@ class Job:
     diff: bool
     seconds: float  #: to minimise each difference
     out: str
+    layer: str
     reference: str = ""
 
 
@@ -295,7 +301,7 @@ def _report(seed: int, outcome: Outcome, cib: Element, args: list[str], diff: bo
 def work(job: Job) -> tuple[int, list[str], list[str]]:
     """Run one worker's seeds, and return the refusal count, the difference reports and Pacemaker's faults."""
     refused, reports, faults = 0, [], []
-    with Peer() as peer:
+    with Peer(job.layer) as peer:
         for seed in job.seeds:
             cib, args = generate(seed)
             newer = seed % 10 == 0
@@ -323,11 +329,11 @@ def work(job: Job) -> tuple[int, list[str], list[str]]:
 
 
 def run(
-    seeds: list[int], *, diff: bool = False, seconds: float = 0, out: str = "", processes: int = 2
+    seeds: list[int], *, diff: bool = False, seconds: float = 0, out: str = "", processes: int = 2, layer: str = ""
 ) -> tuple[int, list[str], list[str]]:
     """Run all seeds in parallel, and return the refusal count, the difference reports and Pacemaker's faults."""
     size = max(1, min(50, len(seeds) // 4))
-    jobs = [Job(tuple(seeds[at : at + size]), diff, seconds, out) for at in range(0, len(seeds), size)]
+    jobs = [Job(tuple(seeds[at : at + size]), diff, seconds, out, layer) for at in range(0, len(seeds), size)]
     with Pool(processes) as pool:
         results = pool.map(work, jobs, chunksize=1)
     return sum(r[0] for r in results), [x for r in results for x in r[1]], [x for r in results for x in r[2]]
@@ -337,6 +343,7 @@ def main(argv: list[str]) -> int:
     """Return 0 if no output differs."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, default=3000)
+    parser.add_argument("--suite", default="sid", help="the Debian suite whose Pacemaker is the peer")
     parser.add_argument("--start", type=int, default=1)
     parser.add_argument("--seed", type=int)
     parser.add_argument("--diff", action="store_true")
@@ -362,6 +369,7 @@ def main(argv: list[str]) -> int:
         seconds=seconds,
         out=options.out,
         processes=options.processes,
+        layer=str(pacemaker_layer(options.suite)),
     )
     for fault in faults:
         print(fault)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import subprocess
 import tempfile
@@ -30,12 +31,16 @@ done
 class Peer:
     """One shell; use as a context manager. Not for several threads at once."""
 
+    def __init__(self, layer: str = "") -> None:
+        self._layer = layer  #: overlays the image, to select another release
+
     def __enter__(self) -> Peer:
         self._folder = tempfile.TemporaryDirectory()
         self.folder = Path(self._folder.name)
         self._shell = subprocess.Popen(
             [str(PEERLAB), "tool", "env", "LC_ALL=C", "TZ=UTC", "sh", "-c", _LOOP],
             cwd=self.folder,
+            env={**os.environ, "PEERLAB_LAYER": self._layer},
             text=True,
             bufsize=1,
             stdin=subprocess.PIPE,

@@ -6,6 +6,7 @@ reads the host's time zone.
 
 from __future__ import annotations
 
+import calendar
 import datetime
 import re
 from collections.abc import Callable
@@ -127,14 +128,10 @@ def _parse_day(text: str) -> int | None:
         if third is not None:
             return datetime.date(int(first), int(second), int(third)).toordinal()
         start, day = datetime.date(int(first), 1, 1), int(second)
-        length = 366 if _is_leap_year(int(first)) else 365
+        length = 366 if calendar.isleap(start.year) else 365
         return start.toordinal() + day - 1 if 1 <= day <= length else None
-    except ValueError:
+    except (ValueError, OverflowError):
         return None
-
-
-def _is_leap_year(year: int) -> bool:
-    return year % 4 == 0 and (year % 100 != 0 or year % 400 == 0)
 
 
 def _parse_time(text: str) -> int | None:
@@ -199,30 +196,20 @@ def add_units(start: DateTime, get: Callable[[str], str | None]) -> DateTime | N
 
 
 def _plus_unit(at: DateTime, unit: str, count: int) -> DateTime:
-    if unit == "years":
-        date = at.date()
-        year = max(1, min(9999, date.year + count))
-        day_of_year = date.timetuple().tm_yday
-        return DateTime(
-            _clamp_ordinal(datetime.date(year, 1, 1).toordinal() + day_of_year - 1),
-            at.seconds,
-            at.offset,
-            at.host_offset,
-        )
-    if unit == "months":
-        return _plus_months(at, count)
-    size = {"weeks": 7 * DAY, "days": DAY, "hours": 3600, "minutes": 60, "seconds": 1}[unit]
-    return at.plus(count * size)
-
-
-def _plus_months(at: DateTime, count: int) -> DateTime:
+    if unit not in ("years", "months"):
+        size = {"weeks": 7 * DAY, "days": DAY, "hours": 3600, "minutes": 60, "seconds": 1}[unit]
+        return at.plus(count * size)
     date = at.date()
-    year, month = divmod(date.year * 12 + date.month - 1 + count, 12)
-    year = max(1, min(9999, year))
-    following = datetime.date(year, month + 1, 28) + datetime.timedelta(days=4)
-    last = (following - datetime.timedelta(days=following.day)).day
-    day = datetime.date(year, month + 1, min(date.day, last))
-    return DateTime(day.toordinal(), at.seconds, at.offset, at.host_offset)
+    months = date.year * 12 + date.month - 1 + (12 * count if unit == "years" else count)
+    year, month = divmod(months, 12)
+    if not datetime.MINYEAR <= year <= datetime.MAXYEAR:
+        return at.plus(_MAX_ORDINAL * DAY * (1 if count > 0 else -1))  # the last or first supported day
+    if unit == "years":
+        ordinal = datetime.date(year, 1, 1).toordinal() + date.timetuple().tm_yday - 1
+    else:
+        _, last_day = calendar.monthrange(year, month + 1)
+        ordinal = datetime.date(year, month + 1, min(date.day, last_day)).toordinal()
+    return at.plus((ordinal - at.ordinal) * DAY)
 
 
 def format_local_time(epoch: float) -> str:

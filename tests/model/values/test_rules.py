@@ -67,6 +67,10 @@ def test_time_without_a_zone_uses_the_hosts_zone() -> None:
         ({"years": "1"}, "2025-01-31 00:00:00Z"),
         ({"days": "1", "hours": "25"}, "2024-02-02 01:00:00Z"),
         ({"minutes": "x"}, None),
+        ({"months": "95711"}, "9999-12-31 00:00:00Z"),
+        ({"months": "95712"}, "9999-12-31 00:00:00Z"),
+        ({"years": "8000"}, "9999-12-31 00:00:00Z"),
+        ({"months": "-2147483648"}, "0001-01-01 00:00:00Z"),
     ],
 )
 def test_durations_are_added_unit_by_unit(units: dict[str, str], expected: str | None) -> None:
@@ -74,6 +78,11 @@ def test_durations_are_added_unit_by_unit(units: dict[str, str], expected: str |
     assert start is not None
     result = add_units(start, units.get)
     assert (result.text() if result else None) == expected
+
+
+@pytest.mark.parametrize("text", ["10000-01-01", f"{10**20}-01-01", f"2030-{10**20}-01", f"{10**20}-001", "T"])
+def test_date_out_of_range_is_invalid(text: str) -> None:
+    assert parse_date(text, NOW) is None
 
 
 def rule(conditions: str, mode: str = "and") -> etree._Element:

@@ -16,7 +16,7 @@ from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, q
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
 from hashell.agenttools.replica_status import is_replica_status, write_committed
-from hashell.model.cib.document import CallOption, expand_score
+from hashell.model.cib.document import CallOption, Rc, expand_score
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import ignores_newer_names, is_renamed, list_names
 from hashell.model.text.xml_format import xpath_literal
@@ -24,7 +24,7 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.ids import sanitize_nvpair_id
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
-from hashell.stack.wire.cib.client import CibClient
+from hashell.stack.wire.cib.client import CibClient, CibError
 
 _TOOL = "crm_attribute"
 _LIFETIMES = {"reboot": "status", "forever": "nodes"}
@@ -287,7 +287,14 @@ async def _update_renamed_options(
         ]
         if changed:
             etree.SubElement(update, block.tag, id=block.get("id", "")).extend(changed)
-    await cib.call("cib_modify", section="crm_config", data=update)
+    try:
+        await cib.call("cib_modify", section="crm_config", data=update)
+    except CibError as error:
+        names = " and ".join(sorted({pair.get("name", "") for pair in update.iter("nvpair")}))
+        if error.rc != Rc.EACCES or names == given.name:
+            raise
+        message = f"Permission denied: to take effect on every node, the change needs write access to {names}"
+        raise ToolError(message, ExitCode.INSUFFICIENT_PRIV) from None
 
 
 async def _delete(cib: CibAccess, scope: Scope, pair: etree._Element, *, quiet: bool) -> None:

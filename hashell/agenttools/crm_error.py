@@ -25,15 +25,10 @@ _STANDARD_NAMES = (
     "schema_validation", "no_quorum", "ipc_unauthorized", "ipc_unresponsive", "ipc_pid_only", "op_unsatisfied",
     "undetermined", "before_range", "within_range", "after_range", "no_output", "no_input", "underflow", "dot_error",
     "graph_error", "invalid_transition", "unpack_error", "duplicate_id", "disabled", "bad_input", "bad_xml_patch",
-    "no_transaction", "ns_resolution", "compression",
+    "no_transaction", "ns_resolution", "compression", "no_dc", "ipc_more", "cs_internal", "digest_mismatch",
 )  # fmt: skip
 
 Codes = dict[int, tuple[str, str]]
-
-
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
 
 
 def run(settings: NodeSettings, words: list[str]) -> int:
@@ -70,7 +65,7 @@ def _look_up(known: Codes, code: int, kind: str | None) -> tuple[str, str]:
 
 def _list_exit_codes() -> Codes:
     names = {int(code): code.name for code in ExitCode if code not in (ExitCode.DRIFT, ExitCode.REFUSED)}
-    names |= {190: "DEGRADED", 191: "DEGRADED_PROMOTED", 193: "NONE"}
+    names |= {114: "NO_DC", 190: "DEGRADED", 191: "DEGRADED_PROMOTED", 193: "NONE"}
     return {code: (f"CRM_EX_{name}", describe_status(code)) for code, name in names.items()}
 
 

@@ -73,11 +73,6 @@ def _select_display(given: argparse.Namespace) -> Display:
     return select_sections(display_of(given, given.output_as), given.sections or ())
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_mon` and return the exit code. Raises HashellError if the status cannot be read or written."""
     given = _parse(words)

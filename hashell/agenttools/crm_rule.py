@@ -24,11 +24,6 @@ _STATES = {
 }
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options(
         "crm_rule", "Check date rules. The exit code is 110 if one has expired, and 111 if one is not due."

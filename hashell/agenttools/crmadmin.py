@@ -29,11 +29,6 @@ def _parse_kinds(text: str) -> list[str]:
     return [kind for kind in _KINDS if kind in names or "all" in names]
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("crmadmin", "Query the controllers, and list the nodes.")
     options.command("-S", "--status", operand="NODE", text="show the state of a node's controller")

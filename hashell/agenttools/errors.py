@@ -61,6 +61,7 @@ _STATUS_NAMES: dict[int, str] = {
     ExitCode.NOT_YET_IN_EFFECT: "Requested item is not yet in effect",
     ExitCode.INDETERMINATE: "Could not determine status",
     ExitCode.UNSATISFIED: "Not applicable under current conditions",
+    114: "DC is not yet elected",
     ExitCode.TIMEOUT: "Timeout occurred",
 }
 

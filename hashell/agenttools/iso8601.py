@@ -23,11 +23,6 @@ _DURATION = re.compile(
 Duration = dict[str, int]
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("iso8601", "Parse and convert ISO 8601 dates, durations and periods.")
     options.value("-d", "--date", text="a date, such as '2030-01-31 14:30 +01:00', 2030-031 or 2030-W05-4")

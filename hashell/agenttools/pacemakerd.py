@@ -10,11 +10,6 @@ from hashell.agenttools.options import Options
 from hashell.settings import NodeSettings
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("pacemakerd", "Show the Pacemaker version that hashell's tools are compatible with.")
     options.parse(words)

@@ -11,6 +11,7 @@ import pytest
 from lxml import etree
 
 from tests.agenttools.conftest import DATA, Run
+from tests.stack.pengine.cibs import cib, options
 
 
 def test_session_matches_pacemaker(run: Run) -> None:
@@ -170,3 +171,28 @@ def test_ticket_grant_without_force_works_and_warns(run: Run) -> None:
     assert code == 0 and "--force" in warning
     assert 'granted="true"' in run("crm_ticket -t site -q")[1]
     assert run("crm_ticket -t site --grant --force") == (0, "", "")
+
+
+def test_acl_for_a_renamed_option_must_cover_the_name_that_older_nodes_read(run: Run, monkeypatch) -> None:
+    def allow(*names: str) -> None:
+        rights = "".join(
+            f'<acl_permission id="{name}" kind="write" xpath="//nvpair[@name=\'{name}\']"/>' for name in names
+        )
+        acls = (
+            f'<acls><acl_role id="tuner">{rights}<acl_permission id="all" kind="read" xpath="/cib"/></acl_role>'
+            '<acl_target id="kim"><role id="tuner"/></acl_target></acls></configuration>'
+        )
+        Path("cib.xml").write_text(cib("", config=options(enable_acl="true")).replace("</configuration>", acls))
+
+    monkeypatch.setenv("CIB_user", "kim")
+    allow("fencing-timeout")
+    code, _, error = run("crm_attribute -n fencing-timeout -v 90")
+    assert code == 4 and "stonith-timeout" in error
+    allow("fencing-timeout", "stonith-timeout")
+    assert run("crm_attribute -n fencing-timeout -v 90")[0] == 0
+    assert run("crm_attribute -n fencing-timeout -q")[1] == "90\n"
+
+
+@pytest.mark.parametrize(("code", "name"), [("-X 114", "CRM_EX_NO_DC"), ("-r -- -1043", "pcmk_rc_digest_mismatch")])
+def test_codes_of_newer_releases_have_names(run: Run, code: str, name: str) -> None:
+    assert run(f"crm_error -n {code}")[1].startswith(name)

@@ -30,7 +30,7 @@ _OWNERS = {"enable-acl": "pacemaker-based", "cluster-ipc-limit": "pacemaker-base
 #: pcs describes these only with --full.
 _ADVANCED = re.compile(
     r"(election|join-\w+)-timeout|shutdown-escalation|transition-delay|stonith-enabled|startup-fencing"
-    r"|pcmk_\w+_(action|argument|retries|timeout)"
+    r"|fence-remote-without-quorum|pcmk_\w+_(action|argument|retries|timeout)"
 )
 #: Their defaults depend on the kind of resource.
 _NO_FIXED_DEFAULT = ("allow-migrate", "resource-stickiness")

@@ -10,9 +10,7 @@ import os
 import sys
 import time
 
-from tests.conformance.scheduler_runner import ARGUMENTS, KINDS, compare
-
-NAMES = ("stop-failure-no-fencing", "stop-failure-no-quorum", "unmanaged-promoted")
+from tests.conformance.scheduler_runner import ARGUMENTS, CORRECTED, KINDS, compare
 
 
 def main() -> int:
@@ -20,15 +18,15 @@ def main() -> int:
     os.environ.update(LC_ALL="C", TZ="UTC")
     time.tzset()
     agreed = 0
-    for name in NAMES:
+    for name in CORRECTED:
         got, texts, note = compare(name, ARGUMENTS.get(name, []), newer=True)
         bad = [kind for kind in KINDS if not got[kind]]
         agreed += not bad
         for kind in bad:
             print(name, kind, note)
             print("\n".join(difflib.unified_diff(*texts[kind], "wanted", "got", lineterm="", n=1)))
-    print(f"scheduler cases of 3.0.2: {agreed}/{len(NAMES)}")
-    return 0 if agreed == len(NAMES) else 1
+    print(f"scheduler cases of 3.0.2: {agreed}/{len(CORRECTED)}")
+    return 0 if agreed == len(CORRECTED) else 1
 
 
 if __name__ == "__main__":

@@ -37,6 +37,8 @@ ARGUMENTS = {
     "date-3": ["-t", "2005-020T11:30"],
     "origin": ["-t", "2014-05-07 00:28:00"],
 }
+#: The cases whose summary Pacemaker has corrected since 3.0.0. It is read from `newer_dir`.
+CORRECTED = ("stop-failure-no-fencing", "stop-failure-no-quorum", "unmanaged-promoted")
 
 
 def cases_dir() -> Path:
@@ -140,7 +142,7 @@ def compare(name: str, args: list[str], *, newer: bool = False) -> tuple[dict[st
 
     got: dict[str, bool] = {}
     texts: Texts = {}
-    want = _read(cases / "summary" / f"{name}.summary")
+    want = _read((newer_dir() if name in CORRECTED else cases) / "summary" / f"{name}.summary")
     sides("summary", want.splitlines(True), summary.splitlines(True))
     sides("status", _status(want).splitlines(), _status(summary).splitlines())
     want_scores = _read(cases / "scores" / f"{name}.scores")

@@ -86,7 +86,10 @@ def test_fencing_a_healthy_remote_node_is_a_violation(with_remote: ClusterScenar
     assert "far is fenced" in Fork(fence).result()[1]
 
 
-def test_a_node_without_quorum_does_not_fence_the_remote_node(with_remote: ClusterScenario) -> None:
+@pytest.mark.parametrize("is_allowed", [False, True])
+def test_a_node_without_quorum_fences_the_remote_node_only_if_allowed(
+    with_remote: ClusterScenario, is_allowed: bool
+) -> None:
     def isolate() -> None:
         cluster = with_remote.cluster
         host = cluster.remote.sockets[0].node
@@ -94,13 +97,17 @@ def test_a_node_without_quorum_does_not_fence_the_remote_node(with_remote: Clust
         cluster.power.failing, cluster.slow = 1.0, 0.0
         ban = f'<rsc_location id="ban" rsc="{cluster.remote.name}" node="{isolated.name}" score="-INFINITY"/>'
         cluster.configure(host.id, "constraints", ban)  # the isolated node cannot recover the connection
+        if is_allowed:
+            cluster.set_option(host.id, "fence-remote-without-quorum", "true")
         cluster.net.run(1.0)
         cluster.judge.touch(isolated.id)
         cluster.net.partition(tuple(id for id in cluster.nodes if id != isolated.id))
         cluster.net.run(12.0)  # beyond dropout-tolerance
-        assert not isolated.machine.active
-        assert all(op.target != cluster.remote.name for op in isolated.processes["stonithd"].core.history.ops.values())
-        with_remote.recover()
+        targets = [op.target for op in isolated.processes["stonithd"].core.history.ops.values()]
+        assert (cluster.remote.name in targets) == is_allowed
+        if not is_allowed:
+            assert not isolated.machine.active
+            with_remote.recover()
 
     assert Fork(isolate).result()[1] == ""
 

@@ -25,7 +25,7 @@ node-health-base node-health-green node-health-red node-health-strategy node-hea
 pe-error-series-max pe-input-series-max pe-warn-series-max placement-strategy priority-fencing-delay
 shutdown-escalation shutdown-lock shutdown-lock-limit start-failure-is-fatal startup-fencing stonith-action
 stonith-enabled stonith-max-attempts stonith-timeout stonith-watchdog-timeout stop-all-resources stop-orphan-actions
-stop-orphan-resources symmetric-cluster transition-delay
+stop-orphan-resources symmetric-cluster transition-delay fence-remote-without-quorum
 meta.allow-migrate meta.allow-unhealthy-nodes meta.clone-max meta.clone-min meta.clone-node-max meta.collocated
 meta.container-attribute-target meta.critical meta.description meta.failure-timeout meta.globally-unique
 meta.interleave meta.is-managed meta.maintenance meta.master-max meta.master-node-max meta.migration-threshold

@@ -71,6 +71,7 @@ _ALL = (
     _option("have-watchdog", "boolean", "false", "whether watchdog fencing is available (set by the cluster)"),
     _option("stonith-watchdog-timeout", "timeout", "0", "how long a lost node needs to fence itself"),
     _option("concurrent-fencing", "boolean", "true", "whether several nodes may be fenced at once"),
+    _option("fence-remote-without-quorum", "boolean", "false", "whether a minority may fence remote nodes"),
     _option("startup-fencing", "boolean", "true", "whether to fence unseen nodes at startup"),
     _option("priority-fencing-delay", "interval", "0", "fencing delay for the node with the more important resources"),
     _option("node-pending-timeout", "interval", "0", "how long a node may take to join; 0 is unlimited"),

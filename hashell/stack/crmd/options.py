@@ -65,6 +65,7 @@ class Options:
     node_pending_timeout: float = _duration("node-pending-timeout")
     dropout_tolerance: float = _duration("dropout-tolerance")
     no_quorum_policy: str = _option("no-quorum-policy", str.lower)
+    fence_remote_without_quorum: bool = _option("fence-remote-without-quorum", is_true)
     stonith_enabled: bool = _option("stonith-enabled", is_true)
     stonith_timeout: float = _duration("stonith-timeout")
     stonith_max_attempts: int = _option("stonith-max-attempts", _parse_attempts)

@@ -107,7 +107,7 @@ class Resource:
     """A primitive, group, clone or bundle, or one instance of a clone (id "ID:N")."""
 
     __slots__ = (
-        "id", "xml", "orig_xml", "ops_xml", "variant", "parent", "children", "group", "clone", "bundle", "removed",
+        "id", "xml", "ops_xml", "variant", "parent", "children", "group", "clone", "bundle", "removed",
         "managed", "blocked", "removed_launched", "notify", "unique", "fence_device", "promotable", "unassigned",
         "stop_if_failed", "remote_nesting_allowed", "critical", "failed", "is_remote_connection", "start_pending",
         "exclusive_probes", "migratable", "ignore_failure", "replica_container", "maintenance", "needs_quorum",
@@ -124,7 +124,6 @@ class Resource:
     def __init__(self, id: str, xml: _Element, variant: int, parent: Resource | None) -> None:
         self.id = id
         self.xml = xml
-        self.orig_xml: _Element | None = None
         self.ops_xml: _Element | None = None
         self.variant = variant
         self.parent = parent

@@ -157,18 +157,6 @@ def is_known_on(rsc: Resource, node: Node) -> bool:
     return node.id in rsc.probed_nodes
 
 
-def instance_matches(rsc: Resource, node: Node, role: int, current: bool) -> bool:
-    """Return whether a clone instance is located only on the given node, has the given role and is not blocked.
-
-    Role.UNKNOWN matches any role. See docs/reference/scheduler-actions.md 7.5.
-    """
-    if role != Role.UNKNOWN and role != role_of(rsc, current):
-        return False
-    if has_flag_recursive(rsc, "blocked"):
-        return False
-    return single_location(rsc, ACTIVE if current else ASSIGNED) is node
-
-
 def node_attribute(node: Node, name: str, target: str | None, assigned: bool = False) -> str | None:
     """Return a node attribute's value, or None if it is unset.
 

@@ -88,6 +88,7 @@ class WorkingSet:
         self.have_fencing = False
         self.enable_unfencing = False
         self.concurrent_fencing = True
+        self.fence_remote_without_quorum = False
         self.stop_removed_resources = True
         self.cancel_removed_actions = True
         self.stop_all = False

@@ -106,10 +106,6 @@ def read_status(
     for node in working_set.nodes:
         if is_being_connected(node):  # the scheduler assumes that the connection has already succeeded
             node.online = False
-        if not node.online:  # with an older feature set, it leaves the parents of unmanaged resources off such a node
-            for parent in (each for rsc in node.running_rsc for each in list_lineage(rsc)):
-                if node not in parent.active_nodes:
-                    parent.active_nodes.append(node)
     return working_set
 
 

@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
+from hashell.model.text.xml_format import parse
+from hashell.model.values.dates import from_epoch
+from hashell.stack.pengine import Role, schedule
 from hashell.stack.pengine.transition_summary import resource_changes
 from tests.stack.pengine.cibs import (
+    NOW,
     action,
     cib,
     clone,
@@ -111,3 +117,40 @@ def test_shutdown_lock_prevents_recovery_on_another_node() -> None:
     assert result.graph is not None
     stop = next(e for e in result.graph.iter("rsc_op") if e.get("operation") == "stop" and len(e))
     assert stop.get("shutdown-lock") == "1699999999"
+
+
+@pytest.mark.parametrize(
+    ("attribute", "racks", "promoted"),
+    [("rack", "AAB", ["n2"]), ("rack", "ABa", ["n3"]), ("rack", "ABC", []), ("#uname", "AAA", [])],
+)
+def test_promoted_roles_are_colocated_by_node_attribute(attribute: str, racks: str, promoted: list[str]) -> None:
+    resources = "".join(clone(f"{name}s", primitive(name), promotable="true") for name in ("db", "queue"))
+    constraints = (
+        '<rsc_location id="away" rsc="queues" node="n1" score="-INFINITY"/>'
+        '<rsc_colocation id="near" rsc="queues" rsc-role="Promoted" with-rsc="dbs" with-rsc-role="Promoted"'
+        f' score="INFINITY" node-attribute="{attribute}" influence="false"/>'
+    )
+    states = state(1, attrs={"rack": racks[0], "master-db": "9"})
+    states += "".join(state(n, attrs={"rack": racks[n - 1], "master-queue": "5"}) for n in (2, 3))
+    result = decide(cib(resources, constraints, nodes=3, states=states))
+    queues = resource(result.working_set, "queues").children
+    assert [place(result, each.id) for each in queues if each.next_role == Role.PROMOTED] == promoted
+
+
+@pytest.mark.parametrize(
+    ("is_peer_online", "option", "is_fenced"), [(False, "false", False), (False, "true", True), (True, "false", True)]
+)
+def test_minority_fences_no_remote_node_that_a_lost_host_may_have_taken_over(
+    is_peer_online: bool, option: str, is_fenced: bool
+) -> None:
+    device = '<primitive id="power" class="stonith" type="fence_dummy"/>'
+    config = options(stonith_enabled="true", fence_remote_without_quorum=option)
+    far = '<node_state id="far" uname="far" remote_node="true" in_ccm="true"><lrm id="far"><lrm_resources>'
+    failed_stop = ran("job", "stop", 1).replace("1:1:1:", "1:1:0:")
+    far += f"{failed_stop}</lrm_resources></lrm></node_state>"
+    connection = ran("far").replace("Dummy", "remote")
+    states = state(1, connection) + state(2, online=is_peer_online) + far
+    text = cib(device + remote("far") + primitive("job"), states=states, config=config, quorum=False)
+    # Not `decide`: as in Pacemaker, the connection's stop waits for a stop that only fencing could complete.
+    result = schedule(parse(text), now=from_epoch(NOW, 0))
+    assert ("far" in result.graph.xpath("synapse/action_set/crm_event[@operation='stonith']/@on_node")) == is_fenced

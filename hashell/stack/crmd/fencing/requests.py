@@ -133,10 +133,11 @@ class Fencing:
     def _may_fence_remotes(self) -> bool:
         """Return whether this partition may fence Pacemaker Remote nodes.
 
-        It needs quorum, or a `no-quorum-policy` of ignore, fence or suicide. The scheduler does not enforce this,
-        because it regards a remote node as a member of every partition. A minority could otherwise fence a remote node
-        that the majority is using.
+        It needs quorum, `fence-remote-without-quorum`, or a `no-quorum-policy` of ignore, fence or suicide. A minority
+        could otherwise fence a remote node that the majority is using. Pacemaker's scheduler checks this since 3.0.1.
         """
+        if self.ctx.options.fence_remote_without_quorum:
+            return True
         return self.ctx.have_quorum or self.ctx.options.no_quorum_policy in ("ignore", "fence", "suicide")
 
     def is_wanted(self, token: int) -> bool:

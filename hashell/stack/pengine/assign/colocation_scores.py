@@ -10,19 +10,12 @@ from typing import TYPE_CHECKING
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import add_scores
 from hashell.stack.pengine.assign.colocations import colocation_value
-from hashell.stack.pengine.assign.interleaving import compatible_instance
+from hashell.stack.pengine.assign.interleaving import compatible_instance, has_primary_nearby, instance_on
 from hashell.stack.pengine.assign.node_assignment import assign_resource
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, Role, Variant
 from hashell.stack.pengine.node_ranking import any_usable, copy_table, sort_entries
-from hashell.stack.pengine.resource_queries import (
-    ASSIGNED,
-    has_flag_recursive,
-    instance_matches,
-    instances_of,
-    role_of,
-    single_location,
-)
+from hashell.stack.pengine.resource_queries import ASSIGNED, has_flag_recursive, role_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Colocation, Node, Resource, ScoredNode
@@ -193,13 +186,7 @@ def _clone_primary(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: 
             return _adjust_promotion_priority(ws, dependent, clone, coloc)
     if _is_interleaved(coloc):
         instance = compatible_instance(ws, dependent, clone)
-        if instance is not None:
-            return apply_colocation(ws, dependent, instance, coloc, for_dependent)
-        if coloc.score >= INF:
-            if ws.ledger is not None:
-                ws.ledger.add(Kind.COLOCATION, dependent, None, -INF, coloc.id, coloc.primary)
-            assign_resource(ws, dependent, None, force=True, stop_if_fail=True)
-        return 0
+        return _apply_with_instance(ws, dependent, instance, coloc, for_dependent)
     if coloc.score >= INF:
         where = [
             single_location(instance, ASSIGNED)
@@ -212,6 +199,19 @@ def _clone_primary(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: 
     for instance in clone.children:
         total = add_scores(total, apply_colocation(ws, dependent, instance, coloc, False))
     return total
+
+
+def _apply_with_instance(
+    ws: WorkingSet, dependent: Resource, instance: Resource | None, coloc: Colocation, for_dependent: bool
+) -> int:
+    """Apply a colocation to the primary's matching instance. Without one, a mandatory one stops the dependent."""
+    if instance is not None:
+        return apply_colocation(ws, dependent, instance, coloc, for_dependent)
+    if coloc.score >= INF:
+        if ws.ledger is not None:
+            ws.ledger.add(Kind.COLOCATION, dependent, None, -INF, coloc.id, coloc.primary)
+        assign_resource(ws, dependent, None, force=True, stop_if_fail=True)
+    return 0
 
 
 def restrict(rsc: Resource, nodes: list[Node]) -> None:
@@ -227,13 +227,7 @@ def _bundle_primary(
 ) -> int:
     if coloc.dependent.variant > Variant.GROUP:
         container = _compatible_container(ws, dependent, bundle)
-        if container is not None:
-            return apply_colocation(ws, dependent, container, coloc, for_dependent)
-        if coloc.score >= INF:
-            if ws.ledger is not None:
-                ws.ledger.add(Kind.COLOCATION, dependent, None, -INF, coloc.id, coloc.primary)
-            assign_resource(ws, dependent, None, force=True, stop_if_fail=True)
-        return 0
+        return _apply_with_instance(ws, dependent, container, coloc, for_dependent)
     total = 0
     nodes: list[Node] = []
     for replica in bundle.bundle.replicas:
@@ -268,20 +262,11 @@ def host_of(node: Node) -> Node | None:
 def _compatible_container(ws: WorkingSet, dependent: Resource, bundle: Resource) -> Resource | None:
     host = None if dependent.assigned_node is None else host_of(dependent.assigned_node.node)
     if host is not None:
-        return _container_on(bundle, host)
+        return instance_on(ws, bundle, host, False)
     for entry in sort_entries(ws, dependent.allowed_nodes.values()):
-        found = _container_on(bundle, host_of(entry.node))
-        if found is not None:
+        host = host_of(entry.node)
+        if host is not None and (found := instance_on(ws, bundle, host, False)) is not None:
             return found
-    return None
-
-
-def _container_on(bundle: Resource, node: Node | None) -> Resource | None:
-    if node is None:
-        return None
-    for container in instances_of(bundle):
-        if instance_matches(container, node, Role.UNKNOWN, False):
-            return container
     return None
 
 
@@ -319,8 +304,7 @@ def _adjust_promotion_priority(ws: WorkingSet, dependent: Resource, clone: Resou
 
     Return the adjustment. See docs/reference/scheduler-actions.md 8.5.
     """
-    instance = compatible_instance(ws, dependent, clone, coloc.primary_role)
-    if instance is not None:
+    if has_primary_nearby(ws, dependent, clone, coloc):
         dependent.priority = add_scores(dependent.priority, coloc.score)
         return coloc.score
     if coloc.score >= INF:

@@ -1,40 +1,65 @@
-"""Matching of instances between interleaved clones or bundles (docs/reference/scheduler-actions.md 7.6)."""
+"""Matching of instances between clones or bundles (docs/reference/scheduler-actions.md 7.6)."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.pengine.enums import Role
+from hashell.stack.pengine.assign.colocations import colocation_value
 from hashell.stack.pengine.node_ranking import sort_entries
-from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, instance_matches, instances_of, single_location
+from hashell.stack.pengine.resource_queries import (
+    ACTIVE,
+    ASSIGNED,
+    has_flag_recursive,
+    instances_of,
+    role_of,
+    single_location,
+)
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.data_model import Node, Resource
+    from hashell.stack.pengine.data_model import Colocation, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 
-def compatible_instance(
-    ws: WorkingSet, rsc: Resource, collective: Resource, role: int = Role.UNKNOWN, current: bool = False
-) -> Resource | None:
-    """Return the first instance of the clone or bundle `collective` on the same node as `rsc`, or None.
+def compatible_instance(ws: WorkingSet, rsc: Resource, collective: Resource, current: bool = False) -> Resource | None:
+    """Return the first unblocked instance of the clone or bundle `collective` on the same node as `rsc`, or None.
 
-    The instance must have the given role, unless `role` is Role.UNKNOWN. With `current`, the nodes where the resources
-    run now are compared, rather than their assigned nodes. If `rsc` is not on exactly one node, its allowed nodes are
-    tried in order of preference.
+    With `current`, the nodes where the resources run now are compared, rather than their assigned nodes.
     """
-    node = single_location(rsc, ACTIVE if current else ASSIGNED)
-    if node is not None:
-        return _on_node(ws, collective, node, role, current)
-    for entry in sort_entries(ws, rsc.allowed_nodes.values()):
-        found = _on_node(ws, collective, entry.node, role, current)
-        if found is not None:
+    for node in _possible_nodes(ws, rsc, current):
+        if (found := instance_on(ws, collective, node, current)) is not None:
             return found
     return None
 
 
-def _on_node(ws: WorkingSet, collective: Resource, node: Node, role: int, current: bool) -> Resource | None:
+def has_primary_nearby(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation) -> bool:
+    """Return whether an unblocked instance will have the colocation's primary role where `dependent` is assigned.
+
+    All nodes with the same value of the colocation's node attribute count as one place.
+    """
+    places = _possible_nodes(ws, dependent, False)
+    for instance in clone.children:
+        if role_of(instance, False) != coloc.primary_role or has_flag_recursive(instance, "blocked"):
+            continue
+        if (node := single_location(instance, ASSIGNED)) is None:
+            continue
+        value = colocation_value(node, coloc.node_attribute, instance)
+        if any(colocation_value(place, coloc.node_attribute, instance) == value for place in places):
+            return True
+    return False
+
+
+def _possible_nodes(ws: WorkingSet, rsc: Resource, current: bool) -> list[Node]:
+    """Return the resource's node or, if it is not on exactly one, its allowed nodes in order of preference."""
+    node = single_location(rsc, ACTIVE if current else ASSIGNED)
+    if node is not None:
+        return [node]
+    return [entry.node for entry in sort_entries(ws, rsc.allowed_nodes.values())]
+
+
+def instance_on(ws: WorkingSet, collective: Resource, node: Node, current: bool) -> Resource | None:
+    """Return the first unblocked instance of a clone or bundle that is on this node and no other, or None."""
     for instance in _by_location(ws, collective, current).get(node.id, ()):
-        if instance_matches(instance, node, role, current):
+        if not has_flag_recursive(instance, "blocked"):
             return instance
     return None
 

@@ -35,7 +35,14 @@ def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) 
         return all(host.online or can_fence(ws, host, (*within, node)) for host in hosts)
     if not ws.fencing_enabled or not ws.have_fencing:
         return False
-    return ws.quorate or ws.no_quorum_policy == QuorumPolicy.IGNORE or (node is not None and node.online)
+    if ws.quorate or ws.no_quorum_policy == QuorumPolicy.IGNORE:
+        return True
+    if node is None or not node.online:
+        return False
+    if node.remote is None or ws.fence_remote_without_quorum:
+        return True
+    # A host in another partition may have taken over the connection.
+    return all(entry.node.online for entry in node.remote.allowed_nodes.values())
 
 
 def fence_node(ws: WorkingSet, node: Node, reason: str, priority_delay: bool = False) -> None:

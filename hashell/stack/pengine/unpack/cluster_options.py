@@ -49,6 +49,7 @@ def _unpack_fencing_options(ws: WorkingSet) -> None:
     ws.fencing_enabled = is_option_enabled(ws, "stonith-enabled")
     ws.fence_action = option_value(ws.options, "stonith-action") or "reboot"
     ws.concurrent_fencing = is_option_enabled(ws, "concurrent-fencing")
+    ws.fence_remote_without_quorum = is_option_enabled(ws, "fence-remote-without-quorum")
     ws.priority_fencing_ms = interval_ms(option_value(ws.options, "priority-fencing-delay"))
     if is_option_enabled(ws, "have-watchdog"):
         ws.have_fencing = True

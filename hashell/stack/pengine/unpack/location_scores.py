@@ -42,6 +42,7 @@ def resource_location(
         _add_node_score(rsc, each, score, symmetric_default)
     if score == -INF and rsc.assigned_node is not None:
         rsc.assigned_node = None
+        ws.assignment_version += 1
 
 
 def _allow_all(ws: WorkingSet, rsc: Resource, symmetric_default: bool) -> None:

@@ -144,11 +144,10 @@ def add_running(ws: WorkingSet, rsc: Resource, node: Node, *, failed: bool) -> N
             rsc.maintenance = True
     if not rsc.managed:
         resource_location(ws, rsc, node, INF, cause=Kind.UNMANAGED_HERE)
-        if node.online or ws.renamed:  # older feature sets ignore offline nodes here
-            ancestor = rsc.parent
-            while ancestor is not None:
-                ancestor.active_nodes.append(node)
-                ancestor = ancestor.parent
+        ancestor = rsc.parent
+        while ancestor is not None:
+            ancestor.active_nodes.append(node)
+            ancestor = ancestor.parent
         return
     if rsc.variant == Variant.PRIMITIVE and is_multiply_active(rsc):
         if ws.ledger is not None:

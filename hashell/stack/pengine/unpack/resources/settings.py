@@ -51,8 +51,6 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
         return None
     instance = xml.get("clone")
     rsc = Resource(id if instance is None else f"{id}:{instance}", xml, variant, parent)
-    if xml is not element:
-        rsc.orig_xml = element
     operations = xml.find("operations")
     rsc.ops_xml = dereference(ws, operations, "operations") if operations is not None else None
     _unpack_meta(ws, rsc)

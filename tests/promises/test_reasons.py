@@ -18,8 +18,13 @@ KNOWN = [reason for reasons in REASONS.values() for reason in reasons]
 
 def find_unexplained_failures(source: str) -> Iterator[int]:
     """Yield the line of each general failure that lacks a literal reason from the catalogue."""
+    names = {"failed", "CommandFailed"}
+    if "preparation.site import" in source:
+        names.add("problem")
+    if "def problem(message" in source:  # It passes its callers' reasons to CommandFailed.
+        names = {"failed", "problem"}
     for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.Call) and getattr(node.func, "id", "") in ("failed", "CommandFailed"):
+        if isinstance(node, ast.Call) and getattr(node.func, "id", "") in names:
             reason = next((keyword.value for keyword in node.keywords if keyword.arg == "reason"), None)
             choices = [reason.body, reason.orelse] if isinstance(reason, ast.IfExp) else [reason]
             if not all(isinstance(choice, ast.Constant) and choice.value in KNOWN for choice in choices):
@@ -27,7 +32,7 @@ def find_unexplained_failures(source: str) -> Iterator[int]:
 
 
 def test_every_general_failure_names_a_catalogued_reason() -> None:
-    imports = re.compile(r"client\.diagnostics import (\([^)]*|.*)\b(failed|CommandFailed)\b")
+    imports = re.compile(r"client\.diagnostics import (\([^)]*|.*)\b(failed|CommandFailed)\b|preparation\.site import")
     sources = {path: path.read_text(encoding="utf-8") for path in Path(hashell.__file__).parent.rglob("*.py")}
     users = {path: source for path, source in sources.items() if imports.search(source)}
     assert users

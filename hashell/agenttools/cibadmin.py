@@ -5,13 +5,13 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
-import sys
 
 from lxml import etree
 
 from hashell.agenttools.cib_access import CibAccess, open_cib, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
+from hashell.agenttools.output import Output
 from hashell.agenttools.xml_io import read_xml
 from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA
@@ -69,6 +69,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
         "--score",
         text="accepted for compatibility with Pacemaker; this behaviour is always enabled",
     )
+    options.add_output(to_file=True)
     given = options.parse(words)
     if not given.command and not given.empty:
         options.error("a command such as --query is required")
@@ -85,17 +86,23 @@ def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
+    with Output("cibadmin", words, given) as out:
+        await _perform(settings, given, out)
+    return out.code
+
+
+async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Output) -> None:
     if given.empty:
         empty = empty_cib(given.empty)
         empty.set("epoch", "1")
-        sys.stdout.write(pretty(empty))
-        return ExitCode.OK
+        out.add_document("output", pretty(empty))
+        return
     if given.command in _NEED_FORCE and not given.force:
         raise ToolError(f"--{given.command} cannot be undone; add --force to confirm it", ExitCode.UNSAFE)
     data = _read_input(given)
     if given.command.startswith("md5-sum"):
-        _print_digest(data, versioned=given.command != "md5-sum")
-        return ExitCode.OK
+        _print_digest(data, out, versioned=given.command != "md5-sum")
+        return
     op = _REQUESTS.get(given.command, f"cib_{given.command}")
     section = given.scope if given.xpath is None else given.xpath
     options = _call_options(given)
@@ -111,34 +118,39 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
                 await validate_request(cib, op, section, data, options)
             output = await cib.call(op, section=section, data=data, options=options)
             if data is not None and any(is_renamed(pair.get("name", "")) for pair in data.iter("nvpair")):
-                await _warn_of_option_names(cib)
+                await _warn_of_option_names(cib, out)
     except CibError as error:
         if error.rc == Rc.SCHEMA_UNCHANGED:
-            print("Upgrade unnecessary: Schema is already the latest available")
-            return ExitCode.OK
+            out.print("Upgrade unnecessary: Schema is already the latest available")
+            return
         if error.rc == Rc.EEXIST and error.output is not None:
-            sys.stdout.write(pretty(error.output))
+            out.add_document("output", pretty(error.output))
         raise
-    if output is not None and given.command == "query":
-        _print_matches(output, paths=given.node_path)
-    return ExitCode.OK
+    if output is None or given.command != "query":
+        return
+    if given.node_path and not out.is_xml:
+        out.print(*(match.get("id", "") for match in output.iter("xpath-query-path")))
+    else:
+        out.add_document("output", pretty(output))
 
 
-async def _warn_of_option_names(cib: CibAccess) -> None:
+async def _warn_of_option_names(cib: CibAccess, out: Output) -> None:
     """Print a warning if the two names of a cluster option disagree, since XML is stored exactly as it is given."""
     from hashell.grammar.checks.renamed_options import check_option_names
 
     with contextlib.suppress(CibError):  # the change has succeeded, even if ACLs forbid this query
         for warning in check_option_names(await query_all(cib)):
-            print(f"cibadmin: {warning}", file=sys.stderr)
+            out.warn(f"cibadmin: {warning}")
 
 
-def _print_digest(data: etree._Element | None, *, versioned: bool) -> None:
+def _print_digest(data: etree._Element | None, out: Output, *, versioned: bool) -> None:
     from hashell.model.cib.digest import digest_v1, digest_v2
 
     if data is None:
         raise ToolError("a digest needs --xml-text, --xml-file or --xml-pipe")
-    print(digest_v2(data) if versioned else digest_v1(data))
+    digest = digest_v2(data) if versioned else digest_v1(data)
+    out.print(digest)
+    out.add("md5-sum", digest=digest)
 
 
 def _read_input(given: argparse.Namespace) -> etree._Element | None:
@@ -160,11 +172,3 @@ def _call_options(given: argparse.Namespace) -> int:
         CallOption.SCORE_UPDATE: given.command == "modify",
     }
     return sum(option for option, is_on in wanted.items() if is_on)
-
-
-def _print_matches(output: etree._Element, *, paths: bool) -> None:
-    if paths:
-        for match in output.iter("xpath-query-path"):
-            print(match.get("id"))
-    else:
-        sys.stdout.write(pretty(output))

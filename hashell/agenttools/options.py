@@ -98,10 +98,12 @@ class Options(argparse.ArgumentParser):
         """Register the hashell command to suggest when the user passes one of these unsupported options."""
         self._alternatives.update(dict.fromkeys(names, to))
 
-    def add_output(self) -> None:
-        """Add the option that selects the format of `Output`."""
+    def add_output(self, *, to_file: bool = False) -> None:
+        """Add the option that selects the format of `Output` and, with `to_file`, the one that redirects it."""
         formats = ("text", "xml", "none")
         self.value("--output-as", text="the output format: text, xml or none", choices=formats, default="text")
+        if to_file:
+            self.value("--output-to", text="write the output to this file instead of standard output", metavar="FILE")
 
     def switch(self, *names: str, text: str) -> None:
         """Add an option without a value."""

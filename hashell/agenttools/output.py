@@ -6,11 +6,12 @@ import argparse
 import shlex
 import sys
 from collections.abc import Sequence
+from contextlib import ExitStack, redirect_stdout
 from typing import Self
 
 from lxml import etree
 
-from hashell.agenttools.errors import EXPECTED_ERRORS, describe_status, explain_error
+from hashell.agenttools.errors import EXPECTED_ERRORS, ToolError, describe_status, explain_error
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import replace_invalid_xml
 
@@ -19,7 +20,8 @@ class Output:
     """Takes each result in both formats, and prints the one that `--output-as` selects.
 
     Text is printed at once. XML is printed at the end of the `with` block, and includes the error that ended the block,
-    if any. That error is then not raised, so the tool must return `code`.
+    if any. That error is then not raised, so the tool must return `code`. With `--output-to`, the block
+    prints to that file.
     """
 
     def __init__(self, tool: str, words: Sequence[str], given: argparse.Namespace) -> None:
@@ -29,20 +31,29 @@ class Output:
         self._is_text = given.output_as == "text"
         self._command = [tool, *words]
         self._errors: list[str] = []
+        self._path: str = getattr(given, "output_to", None) or "-"
+        self._redirection = ExitStack()
 
     def __enter__(self) -> Self:
+        if self._path != "-":
+            try:
+                file = self._redirection.enter_context(open(self._path, "w", encoding="utf-8"))
+            except OSError as error:
+                raise ToolError(f"cannot write {self._path}: {error.strerror}", ExitCode.ERROR) from None
+            self._redirection.enter_context(redirect_stdout(file))
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> bool:
-        if not self.is_xml:
-            return False
-        if isinstance(error, EXPECTED_ERRORS):
-            message, self.code = explain_error(error)
-            self.warn(f"{self._command[0]}: {message}")
-        elif error is not None:
-            return False
-        self._print_xml()
-        return True
+        with self._redirection:
+            if not self.is_xml:
+                return False
+            if isinstance(error, EXPECTED_ERRORS):
+                message, self.code = explain_error(error)
+                self.warn(f"{self._command[0]}: {message}")
+            elif error is not None:
+                return False
+            self._print_xml()
+            return True
 
     def print(self, *lines: str) -> None:
         """Print lines of the text format."""
@@ -66,6 +77,12 @@ class Output:
         parent = self.add("list", name=title, count=str(len(items)))
         for item in items:
             add_text(parent, "item", item, **attributes)
+
+    def add_document(self, tag: str, document: str) -> None:
+        """Add an XML document to both formats. In XML, it is the text of a top-level element."""
+        self.print(document.rstrip())
+        if self.is_xml:
+            add_document(self.root, tag, document)
 
     def _print_xml(self) -> None:
         from hashell.status.crm_mon.xml_report import API_VERSION

@@ -13,7 +13,7 @@ from hashell.agenttools.crm_resource.queries import require_resource
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.option_metadata import list_options
-from hashell.agenttools.output import Output, add_document, add_text
+from hashell.agenttools.output import Output, add_text
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
@@ -59,8 +59,7 @@ async def show_metadata(registry: AgentRegistry, name: str, out: Output) -> None
         text = await registry.metadata_text(AgentId.parse(name))
     except (ValueError, HashellError) as error:
         raise ToolError(f"cannot read the metadata of {name}: {error}", ExitCode.NOSUCH) from None
-    out.print(text.rstrip())
-    add_document(out.root, "metadata", text)
+    out.add_document("metadata", text)
 
 
 def _list_agents(registry: AgentRegistry, prefix: str, out: Output) -> None:

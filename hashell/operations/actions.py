@@ -57,6 +57,8 @@ class Action:
     def command(self) -> str:
         """The shell command that performs this action, such as `node standby node1`."""
         words = (self.argument, self.subject) if self.verb == "ticket" else (self.subject, self.argument)
+        if self.verb == "restart" and self.argument:  # a second name would be another resource
+            words = (self.subject, f"--node={self.argument}")
         return " ".join(filter(None, (self.declaration.command, *words)))
 
     def edit(self, cib: Cib) -> None:
@@ -247,6 +249,12 @@ def _predict_cleanup(cib: _Element, action: Action) -> _Element:
     return cleaned
 
 
+def _predict_restart(cib: _Element, action: Action) -> _Element:
+    if action.argument:
+        return edit_copy(cib, lambda copy: relocation.ban_for_restart(copy, action.subject, action.argument))
+    return Action("stop", action.subject).predict(cib)
+
+
 def _predict_down(cib: _Element, action: Action) -> _Element:
     from hashell.status.simulation.recorder import as_if_down
 
@@ -339,12 +347,7 @@ DECLARATIONS: Mapping[str, Declaration] = {
     "standby": _node_mode("node standby", "standby", "on", State.STANDBY),
     "online": _node_mode("node online", "standby", None, State.ONLINE),
     # The edit is for a CIB file; see `Restart` for a running cluster. The risks are those of the stop.
-    "restart": Declaration(
-        "resource restart",
-        _start,
-        predict=lambda cib, action: Action("stop", action.subject).predict(cib),
-        goal=State.STARTED,
-    ),
+    "restart": Declaration("resource restart", _start, predict=_predict_restart, goal=State.STARTED, takes_node=True),
     "ban": Declaration(
         "resource ban",
         lambda cib, action: relocation.ban(cib, action.subject, action.argument, action.lifetime),

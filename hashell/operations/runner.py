@@ -41,10 +41,10 @@ class Runner:
             move = prepare_move(self.before, first)
             self.goals, self.move = move.goals, move if move.is_temporary and not context.is_file else None
         self.restart: Restart | None = None
-        if first.verb == "restart" and not context.is_file:
+        if first.verb == "restart" and (first.argument or not context.is_file):
             from hashell.operations import restart
 
-            self.restart = restart.Restart(context, [each.subject for each in self.actions])
+            self.restart = restart.Restart(context, [each.subject for each in self.actions], first.argument)
 
     def _expand(self, action: Action) -> list[Action]:
         """Return the actions that a request stands for: one for each resource of a tag, and a ban with its node."""
@@ -170,7 +170,8 @@ def find_action_risks(
         risks += find_missed_goals(f"move of {first.subject}", after, prepare_move(Cib(before), first).goals)
     # A restart does not wait for instances on lost nodes, so they would make this prediction too pessimistic.
     if first.verb == "restart" and not build_board(before).lost():
-        stops = [Goal(action.subject, State.STOPPED) for action in actions]
+        state = State.OFF_NODE if first.argument else State.STOPPED
+        stops = [Goal(action.subject, state, action.argument) for action in actions]
         risks += find_missed_goals(f"restart of {' '.join(goal.name for goal in stops)}", after, stops)
     return risks
 

@@ -133,7 +133,8 @@ class Administrator:
 
     @staticmethod
     def _undo(action: Action) -> Action:
-        return Action(UNDO[action.verb], action.subject)
+        is_ban = action.verb == "restart" and action.argument
+        return Action("clear" if is_ban else UNDO[action.verb], action.subject)
 
     def _act(self, action: Action, *, is_announced: bool = False) -> bool:
         """Run an action, and decline it if the shell warns of a risk. Return whether it succeeded."""

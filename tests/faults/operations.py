@@ -73,7 +73,12 @@ def draw_operation(dice: Random, topology: Topology, verb: str, at: float) -> Op
     elif verb.startswith("maintenance") and dice.random() < 0.5:
         resources = [""]  # the whole cluster
     nodes = (dice.choice(topology.members),) if declaration.takes_node else ()
-    return Operation(verb, dice.choice(resources), nodes, at) if resources else None
+    if not resources:
+        return None
+    subject = dice.choice(resources)
+    if verb == "restart" and (subject not in ("webs", "dbs") or dice.random() < 0.5):
+        nodes = ()  # A node selects one instance of a clone.
+    return Operation(verb, subject, nodes, at)
 
 
 def _draw_procedure(dice: Random, topology: Topology, verb: str, at: float) -> Operation | None:

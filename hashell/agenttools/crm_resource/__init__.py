@@ -87,7 +87,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.command("-C", "--cleanup", text="clear the failed operations and fail counts of resources")
     options.command("-R", "--refresh", text="delete the operation history of resources and probe them again")
     options.command("-F", "--fail", text="report the resource as failed")
-    options.command("--restart", text="stop and start the resource")
+    options.command("--restart", text="stop and start the resource or, with --node, one instance of a clone")
     options.command("--wait", text="wait until the cluster is idle")
     options.value("-r", "--resource", text="id of the resource to act on", default="")
     options.value("-N", "--node", "-H", "--host-uname", text="name of the node that the command applies to")

@@ -132,8 +132,8 @@ async def _forget_history(cluster: Cluster, cib: Cib, given: argparse.Namespace)
 def _exec_restart(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> None:
     """Restart a resource with `hashell resource restart`, which replaces this process unless there is a timeout.
 
-    A restart temporarily changes the resource's target-role. The hashell command is used because it restores that
-    setting even if it is interrupted.
+    A restart temporarily changes the configuration. The hashell command is used because it reverts that change
+    even if it is interrupted.
     """
     resource, node = given.resource, given.node
     nodes = locate(cib, resource)
@@ -141,18 +141,14 @@ def _exec_restart(cluster: Cluster, cib: Cib, given: argparse.Namespace) -> None
         raise ToolError(f"cannot restart {resource}: it is not running", ExitCode.NOSUCH)
     if node and node not in nodes:
         raise ToolError(f"cannot restart {resource} on {node}: it is not running there", ExitCode.NOSUCH)
-    if node and len(nodes) > 1:
-        raise ToolError(
-            "hashell's crm_resource does not support --restart with --node for one of several instances; "
-            f"run `hashell -w resource ban {resource} {node}`, then `hashell resource clear {resource}`",
-            ExitCode.USAGE,
-        )
     if not cluster.live or find_source() != cluster.source:
         raise ToolError(
             "--restart works only on this host's cluster, not on a CIB file or another cluster; "
             "use `hashell resource restart`"
         )
     command = [*python_command("hashell.cli"), "resource", "restart", resource]
+    if node and cib.top_of(cib.resource(base_name(resource))).tag in (*_CLONES, "bundle"):
+        command.append(f"--node={node}")
     environment = with_hashell_pythonpath(os.environ)
     if not given.timeout:
         os.execve(command[0], command, environment)

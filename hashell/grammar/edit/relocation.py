@@ -15,6 +15,7 @@ from hashell.grammar.syntax_tree import RESOURCES, detach
 from hashell.model.values.dates import add_units, from_epoch
 
 _MADE = ("cli-prefer-", "cli-ban-", "cli-standby-")
+_RESTART_BAN = "cli-ban-{}-on-{}-for-restart"
 #: ISO 8601. As in Pacemaker, the T is optional where no M is ambiguous.
 _DURATION = (
     r"P(?:(?P<years>\d+)Y)?(?:(?P<months>\d+)M)?(?:(?P<weeks>\d+)W)?(?:(?P<days>\d+)D)?"
@@ -51,6 +52,20 @@ def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool 
     end = f"for {lifetime.upper()}, or " if lifetime else ""
     cib.note(f"{name} will not {'be promoted' if as_primary else 'run'} on {node} {end}until `resource clear {name}`")
     _note_whole_clone(cib, name)
+
+
+def ban_for_restart(cib: Cib, name: str, node: str) -> None:
+    """Create the ban that stops the instance of a clone or bundle on a node. Existing bans are kept."""
+    top = cib.top_of(cib.resource(name))
+    if top.tag in ("primitive", "group"):
+        raise object_error(f"{name} is not cloned, so it has no instance to select", "omit the node")
+    end_restart_ban(cib, name, node)
+    _constrain(cib, _RESTART_BAN.format(name, node), top.get("id", ""), node, "", score="-INFINITY")
+
+
+def end_restart_ban(cib: Cib, name: str, node: str) -> None:
+    """Remove the constraint of `ban_for_restart`, if it exists."""
+    remove_constraints(cib, (_RESTART_BAN.format(name, node),))
 
 
 def _limit_to_promoted(cib: Cib, location: Element) -> None:

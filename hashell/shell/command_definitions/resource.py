@@ -47,9 +47,13 @@ def _actions() -> tuple[Command, ...]:
                 "Stopping a group\nmember also stops the members after it, which depend on it.", changes=True,
                 edits=True, example="stop cache", crmsh="same"),
         Command("restart", "resource.relocation:restart", "stop resources and start them again", (_RSCS,),
-                "restart RESOURCE…\n\nWaits for the stop and then for the start, and reports progress. If you "
-                "interrupt it, the resources\nare started again. A resource that is not running is just started.",
-                changes=True, example="restart web", needs="cluster", crmsh="same"),
+                "restart RESOURCE… [--node NODE]\n\nWaits for the stop and then for the start, and reports progress. If you "
+                "interrupt it, the resources\nare started again. A resource that is not running is just started.\n\n"
+                "--node restarts only the instance of a clone or bundle on NODE, through a temporary ban. If that\n"
+                "instance is promoted, another one may be promoted instead.",
+                changes=True, example="restart web", needs="cluster",
+                crmsh="better: --node restarts one instance of a clone",
+                options=(Option("--node", "restart only the instance on this node", "NODE", completer="nodes"),)),
         Command("delete", "actions:run delete", "stop a resource, then delete it", (_RSC,),
                 "delete RESOURCE\n\nAlso deletes the members of a group or clone, and the constraints that refer to "
                 "them. Asks first if\nthe resource is running. If the stop fails, nothing is deleted. "

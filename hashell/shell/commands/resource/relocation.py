@@ -2,7 +2,7 @@
 
 On a live cluster, `move` waits for the resource and then removes its constraint, unless --keep or a lifetime was given
 or the resource would move back. After an interrupt, the move continues and the constraint stays. A `ban` stays until
-`clear` or until its lifetime expires. `restart` restores the previous target roles.
+`clear` or until its lifetime expires. `restart` reverts its own change.
 """
 
 from __future__ import annotations
@@ -71,10 +71,12 @@ def ban(session: Session, words: Arguments) -> None:
     run_actions(session, parse_placement(session, "ban", words))
 
 
-def restart(session: Session, words: list[str]) -> ExitCode | None:
+def restart(session: Session, words: Arguments) -> ExitCode | None:
     """Stop and start resources, and wait for both steps even without the option -w."""
-    names = session.cib().expand_tags(words)
-    begun = run_actions(session, *(Action("restart", name) for name in names)).restart if names else None
+    names, node = session.cib().expand_tags(words), words.get("--node")
+    if words.has("--node"):
+        session.cib().node(node)  # an empty name must not select all instances
+    begun = run_actions(session, *(Action("restart", name, node) for name in names)).restart if names else None
     if begun is None:
         return None
     try:

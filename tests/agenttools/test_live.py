@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -12,9 +13,11 @@ from unittest.mock import patch
 import pytest
 from lxml import etree
 
+from hashell import api
 from hashell.cli import main
 from hashell.client.sources import LiveSource, find_source
 from hashell.ra.bundled_agents import TOOLS
+from tests.support.patience import wait_until
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -71,6 +74,81 @@ def test_restart_honours_its_node_and_timeout() -> None:
     run("crm_resource --restart -r job --timeout 2", 124)
     assert "target-role" not in run("cibadmin -Q -o resources")
     assert main(["-w", "resource", "param", "job", "delete", "op_sleep"]) == 0
+
+
+def _read_starts(name: str) -> dict[str, str]:
+    """Return the transition key of the latest start of a resource, for each node where it runs."""
+    starts = etree.XML(run("cibadmin -Q")).iterfind(f".//lrm_rsc_op[@operation_key='{name}_start_0']")
+    return {each.get("on_node"): each.get("transition-key") for each in starts}
+
+
+def _define_clone(name: str) -> None:
+    assert main(["configure", "primitive", name, "ocf:hashell:Dummy", "meta", "target-role=Stopped"]) == 0
+    assert main(["configure", "clone", f"{name}s", name]) == 0
+    assert main(["-w", "-y", "resource", "start", f"{name}s"]) == 0
+
+
+@pytest.mark.parametrize("subject", ["web", "proxys"])
+def test_restart_of_one_instance_leaves_the_others_and_the_constraints(subject: str) -> None:
+    name = subject.removesuffix("s")
+    _define_clone(name)
+    run(f"crm_resource --ban -r {subject} -N node2 --promoted")
+    before, constraints = _read_starts(name), run("cibadmin -Q -o constraints")
+    run(f"crm_resource --restart -r {subject} -N node2")
+    after = _read_starts(name)
+    assert len(after) == 3 and [node for node in after if after[node] != before[node]] == ["node2"]
+    assert run("cibadmin -Q -o constraints") == constraints
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_interrupted_restart_of_an_instance_leaves_no_ban(number: signal.Signals) -> None:
+    name = number.name.lower()
+    _define_clone(name)
+    assert main(["-w", "resource", "param", name, "set", "op_sleep=3"]) == 0
+    constraints = run("cibadmin -Q -o constraints")
+    command = [TOOLS / "crm_resource", "--restart", "-r", f"{name}s", "-N", "node3"]
+    with subprocess.Popen(["env", "--default-signal", *command]) as restart:
+        wait_until(lambda: run("cibadmin -Q -o constraints") != constraints)
+        restart.send_signal(number)
+    assert restart.returncode != 0
+    assert run("cibadmin -Q -o constraints") == constraints
+    run("crm_resource --wait -T 60")
+    assert len(_read_starts(name)) == 3
+
+
+def test_restart_of_the_promoted_instance_leaves_one_primary() -> None:
+    monitors = ["op", "monitor", "interval=10s", "role=Promoted", "op", "monitor", "interval=11s", "role=Unpromoted"]
+    assert (
+        main(["configure", "primitive", "db", "ocf:pacemaker:Stateful", *monitors, "meta", "target-role=Stopped"]) == 0
+    )
+    assert main(["configure", "clone", "dbs", "db", "meta", "promotable=true"]) == 0
+    assert main(["-w", "-y", "resource", "start", "dbs"]) == 0
+
+    def list_primaries() -> list[str]:
+        return etree.XML(run("crm_mon --output-as=xml")).xpath("//resource[@id='db'][@role='Promoted']/node/@name")
+
+    [primary] = wait_until(list_primaries)
+    assert main(["-w", "resource", "restart", "dbs", "--node", primary]) == 0
+    assert len(list_primaries()) == 1 and run("crm_resource -W -r dbs").count("is running on") == 3
+
+
+def test_plan_of_an_instance_restart_names_only_that_instance() -> None:
+    _define_clone("cache")
+    with api.connect() as connection:
+        plan = connection.plan_action("restart", "caches", "node2")
+    assert [(step.action, step.node) for step in plan.steps] == [("stop", "node2"), ("start", "node2")]
+    assert not plan.changes
+
+
+def test_restart_with_a_wrong_node_or_no_clone_changes_nothing() -> None:
+    _define_clone("dns")
+    assert main(["-w", "resource", "ban", "dnss", "node1"]) == 0
+    assert main(["-w", "configure", "primitive", "single", "ocf:hashell:Dummy"]) == 0
+    [place] = _read_starts("single")
+    before = run("cibadmin -Q -o configuration"), _read_starts("dns"), _read_starts("single")
+    for name, node in (("dnss", "node1"), ("dnss", "node9"), ("dnss", ""), ("single", place)):
+        assert main(["resource", "restart", name, f"--node={node}"]) == 1
+    assert (run("cibadmin -Q -o configuration"), _read_starts("dns"), _read_starts("single")) == before
 
 
 def test_online_node_cannot_be_confirmed_as_fenced() -> None:

@@ -20,11 +20,13 @@ from hashell.client.transition_progress import POLL_SECONDS
 from hashell.grammar.edit import nodes as edit_nodes
 from hashell.grammar.edit import nvpairs
 from hashell.grammar.edit.node_references import delete_node_references
+from hashell.grammar.edit.relocation import ban_for_restart, end_restart_ban
 from hashell.grammar.editable_cib import Cib
+from hashell.lightclass import replace
 from hashell.model.data_records import DRBD_BAN_PREFIX
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
-from hashell.operations.actions import DECLARATIONS, Action, edit_copy
+from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import find_members, without_nodes
 from hashell.operations.restart import build_stop_check, predict_stops
@@ -48,7 +50,7 @@ from tests.simulation.terminal import History
 from tests.simulation.waivers import Check
 from tests.support.combinations import TOKENS
 
-ACTION_SIGNATURE = Signature(("node", "subject", "through", "ticket_verb", "wait"), {"site": COMBINED})
+ACTION_SIGNATURE = Signature(("instance", "node", "subject", "through", "ticket_verb", "wait"), {"site": COMBINED})
 _POLL_SECONDS, _PATIENCE = 0.1, 150.0
 _JOIN_SECONDS = 120.0
 #: The agents' actions that each kind of planned change permits on the resource's present node.
@@ -57,6 +59,12 @@ _PERMITTED = {
     **dict.fromkeys(("Demote", "Re-promote"), ("demote",)),
     "Migrate": ("migrate_to",),
 }
+
+
+def _has_instance(cib: etree._Element, action: Action) -> bool:
+    """Return whether an action's subject is cloned, and runs on the action's node."""
+    is_cloned = cib.xpath("configuration/resources/clone/descendant-or-self::*[@id=$name]", name=action.subject)
+    return bool(is_cloned) and action.argument in build_board(cib).places(action.subject)
 
 
 class Operator:
@@ -168,6 +176,8 @@ class Operator:
             self._begin(str(action), partial(self._act, action))
 
     def _choose_target(self, verb: str, names: Sequence[str]) -> str:
+        if verb == "restart" and not self._pick.chance("instance", 0.5):
+            return ""
         if verb == "move":  # The focus is on the node that the resource is to leave.
             return self._pick.draw("node", lambda dice: dice.choice(names))
         return self._pick.choice("node", names)
@@ -180,6 +190,8 @@ class Operator:
 
     def _act(self, action: Action, session: Session) -> Waits:
         cluster, before = self._cluster, session.read()
+        if action.verb == "restart" and not _has_instance(before, action):
+            action = replace(action, argument="")
         after = action.predict(before)
         risks = find_action_risks([action], before, after, None)
         if action.verb == "force-promote":
@@ -194,20 +206,27 @@ class Operator:
             self.announced.add(Disruption("fence", "", victim.name))
             if action.verb == "confirm":
                 victim.power_off()
+        edit: Edit = action.edit
         if action.verb == "restart":
+            stop = Action("stop", action.subject).edit
+            if action.argument:
+                stop = partial(ban_for_restart, name=action.subject, node=action.argument)
+                edit = partial(end_restart_ban, name=action.subject, node=action.argument)
             # As in `hashell.api.actions`, the plan has a second transition, which starts from the result of the stop.
-            self._announce_transition(edit_copy(cib_after_transition(after), action.edit))
-            yield from self._stop_for_restart(action.subject, session)
+            self._announce_transition(edit_copy(cib_after_transition(after), edit))
+            yield from self._stop_for_restart(action, stop, session)
         if action.declaration.edit is not None:
-            yield from session.commit(action.edit)
+            yield from session.commit(edit)
         if (request := action.declaration.request) is not None:
             with suppress(StopIteration):
                 request(session, action).send(None)
 
-    def _stop_for_restart(self, name: str, session: Session) -> Waits:
+    def _stop_for_restart(self, action: Action, stop: Edit, session: Session) -> Waits:
         """Stop a resource, and wait as `hashell.operations.restart` does."""
-        cluster, before, stop = self._cluster, session.read(), Action("stop", name).edit
-        has_stopped = build_stop_check([name], predict_stops(before, edit_copy(before, stop)))
+        cluster, before = self._cluster, session.read()
+        has_stopped = build_stop_check(
+            [action.subject], predict_stops(before, edit_copy(before, stop)), action.argument
+        )
         yield from session.commit(stop)
         deadline = cluster.now + _PATIENCE
         while cluster.now < deadline:

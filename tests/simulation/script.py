@@ -221,7 +221,7 @@ ARGUMENTS: Mapping[str, tuple[Reader, Any]] = {
     **dict.fromkeys(("failing", "hanging", "loss", "slow"), (_FRACTION, 0.0)),
     **dict.fromkeys(("after_handover", "attribute", "blackout", "commit", "disk_full", "fails"), (_flag, False)),
     **dict.fromkeys(("end_standby", "freeze_crmd", "hit_dc", "hit_heir", "isolate", "kill_dc"), (_flag, False)),
-    **dict.fromkeys(("shares_network", "standby", "standby_busy", "stopped", "whole_node"), (_flag, False)),
+    **dict.fromkeys(("instance", "shares_network", "standby", "standby_busy", "stopped", "whole_node"), (_flag, False)),
     "action": (_word("start", "stop", "monitor", "promote", "demote", "migrate_to", "migrate_from"), "start"),
     "change": (_word("promote", "demote"), "promote"),
     "delay": (_SECONDS, 0.001),

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from hashell.operations.actions import DECLARATIONS
@@ -41,6 +43,14 @@ def test_every_declared_action_takes_effect(replay):
     scenario = replay("set nodes=2 site=combined workload=database+ticket\n" + "\nrecover\n".join(lines.values()))
     assert {f"operation:{verb}" for verb in DRAWN_ACTIONS} <= scenario.labels
     assert not [line for line in scenario.cluster.log if " fails: " in line]
+
+
+def test_restart_of_one_instance_stops_only_that_instance(replay):
+    step = "operation restart subject=servers instance=yes node=n2 wait=10"
+    log = replay(f"set nodes=2 site=combined workload=clone\n{step}").cluster.log
+    plans = " ".join(line for line in log if " PLAN " in line)
+    assert re.findall(r"(\w+) +server:\d+ +\((\w+)\)", plans) == [("stop", "n2"), ("start", "n2")]
+    assert any("OPERATION restart servers n2 has ended" in line for line in log)
 
 
 def test_recorded_seed_replays_to_the_same_run(replay):

@@ -10,26 +10,21 @@ import sys
 import time
 from pathlib import Path
 
-from lxml import etree
-
 from hashell.agenttools.cib_access import read_cib, select_source, select_user
 from hashell.agenttools.errors import EXPECTED_ERRORS, ToolError
-from hashell.agenttools.options import PACEMAKER_VERSION, Options
+from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
-from hashell.agenttools.status_filters import SECTIONS, narrow, remove_omitted_sections, select_sections
 from hashell.atomicfile import write_atomically
 from hashell.client.factory import connect
 from hashell.client.sources import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.text.xml_format import pretty
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.wire.pacemaker.unix_accounts import may_act_as
 from hashell.status.crm_mon.facts import Facts, facts_of, gather
+from hashell.status.crm_mon.filters import add_filter_options, filtered_report, select_sections
 from hashell.status.crm_mon.options import add_options, display_of
-from hashell.status.crm_mon.report import status_report
-from hashell.status.crm_mon.xml_report import report_xml
 from hashell.status.listing.display import Display
 
 _SCREEN_INTERVAL = "2s"
@@ -50,15 +45,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.value("--output-to", text="write the status to this file instead of standard output")
     add_options(options.add_argument_group("display options").add_argument)
     options.switch("-X", "--as-xml", text="print the status as XML in the legacy format of Pacemaker 1")
-    names = f"these comma-separated status sections: {', '.join(SECTIONS)}"
-    options.value(
-        "-I", "--include", text=f"show {names}", dest="sections", action="append", type=lambda word: (True, word)
-    )
-    options.value(
-        "-U", "--exclude", text=f"hide {names}", dest="sections", action="append", type=lambda word: (False, word)
-    )
-    options.value("--node", text="show only this node, or the nodes with this tag")
-    options.value("--resource", text="show only this resource, or the resources with this tag")
+    add_filter_options(options.value)
     given = options.parse(words)
     is_batch = given.one_shot or given.daemonize or given.as_xml or given.output_as or given.output_to
     given.interactive = not is_batch and os.isatty(0) and sys.stdout.isatty()
@@ -117,21 +104,7 @@ async def _gather(settings: NodeSettings, given: argparse.Namespace, request: st
 def _render(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> str:
     given.display = _select_display(given)  # keys change the options in the interactive mode
     facts = asyncio.run(_gather(settings, given, " ".join(["crm_mon", *words])))
-    narrow(facts, given.node, given.resource)
-    if given.output_as == "none":
-        return ""
-    if given.output_as != "xml":
-        text = status_report(facts, given.output_as)
-        if given.sections or given.node:  # an omitted section leaves its separator behind
-            text = text.lstrip("\n").replace("\n\n\n", "\n\n")
-        return text
-    report = report_xml(facts)
-    remove_omitted_sections(report, facts.display)
-    if not given.as_xml:
-        return pretty(report)
-    legacy = etree.Element("crm_mon", version=PACEMAKER_VERSION)
-    legacy.extend([section for section in report if section.tag != "status"])
-    return pretty(legacy)
+    return "" if given.output_as == "none" else filtered_report(facts, given, given.output_as)
 
 
 def _write_status(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> None:

@@ -9,13 +9,13 @@ from collections.abc import Iterable
 from lxml import etree
 
 from hashell.agenttools.errors import ToolError
-from hashell.agenttools.options import PACEMAKER_VERSION
 from hashell.agenttools.output import Output, add_text, format_xml
 from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import CLUSTER_OPTIONS, PROPERTIES, SET_BY_CLUSTER, Option
 from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.model.options.resources import GUEST_OPTIONS, RARE_OPTIONS, RESOURCE_OPTIONS
+from hashell.model.release import PACEMAKER_VERSION
 from hashell.ra.tool_wrappers import DAEMONS
 
 _TYPES = {"choice": "select", "interval": "duration"}

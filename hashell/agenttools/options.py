@@ -8,12 +8,10 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NoReturn
 
 from hashell.model.exit_codes import ExitCode
-from hashell.model.release import VERSION
+from hashell.model.release import PACEMAKER_VERSION, VERSION
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.durations import milliseconds
 
-#: The release whose tools these replace. Agents choose options by the first line of `--version`.
-PACEMAKER_VERSION = "3.0.0"
 #: These were released with abbreviated options. In the others, an unsupported option could be the prefix of another.
 _ABBREVIATING = ("attrd_updater", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_ticket")
 #: Pacemaker's and Corosync's versions of these ignore positional arguments, such as an agent's empty "$variable".

@@ -52,6 +52,7 @@ class Arguments(list[str]):
     def __init__(self, words: Iterable[str] = (), options: Iterable[tuple[str, str]] = ()) -> None:
         super().__init__(words)
         self.options = list(options)
+        self.ignored: list[str] = []  #: see `Command.ignores_after`
 
     def has(self, name: str) -> bool:
         return bool(self.values(name))

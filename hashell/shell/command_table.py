@@ -33,6 +33,7 @@ class Argument:
     words: tuple[str, ...] = ()
     optional: bool = False
     repeat: bool = False
+    joins_value: bool = False  #: after `set`, one word NAME=VALUE may stand for this argument and the next
 
     def usage(self) -> str:
         text = "|".join(self.words) if self.words and len(self.words) <= 4 else self.name
@@ -77,6 +78,9 @@ class Command:
     #: spellings are, and other words reach the handler as arguments.
     strict: bool = False
     checks_usage: bool = False  #: the handler checks the syntax further, and any misuse exits with 64
+    #: After this many arguments, a word that is not a declared choice is ignored with a warning. Never set it where
+    #: such a word could have been meant to limit a change.
+    ignores_after: int | None = None
     parser: str = ""  #: a module whose `build_parser` defines the options instead, for a command shared with a program
 
     @property
@@ -101,14 +105,33 @@ class Command:
         wrong = WrongArguments(command=where, usage=" ".join(usage.split()))
         try:
             given = parse_arguments(self.all_options(), words, strict=self.strict)
+            self._split_assignment(given)
         except OptionError as error:
             raise HashellError(wrong.copy_with(problem=str(error))) from None
+        self._set_surplus_aside(given)
         most = self.max_arguments()
         if len(given) < self.min_arguments():
             raise HashellError(wrong.copy_with(given=len(given)), exit_code=self.choose_misuse_code(words))
         if most is not None and len(given) > most:
             raise HashellError(wrong.copy_with(given=len(given)))
         return given
+
+    def _split_assignment(self, given: Arguments) -> None:
+        """Rewrite `set NAME=VALUE` as `set NAME VALUE`. Raises OptionError, which quotes no word, if more follows."""
+        for index, (argument, word) in enumerate(zip(self.args, given, strict=False)):
+            pair = re.fullmatch(r"([^=]+)=([^=].*)", word, re.DOTALL)
+            if pair and argument.joins_value and given[index - 1] == "set":
+                if given[index + 1 :]:
+                    raise OptionError("NAME=VALUE must be the last argument; quote a value that has blanks")
+                given[index:] = pair.groups()
+                return
+
+    def _set_surplus_aside(self, given: Arguments) -> None:
+        """Move the words that the command ignores to `given.ignored`."""
+        if (start := self.ignores_after) is not None:
+            choices = {word for argument in self.args[start:] for word in argument.words}
+            given.ignored = [word for word in given[start:] if word not in choices]
+            given[start:] = dict.fromkeys(word for word in given[start:] if word in choices)
 
     def choose_misuse_code(self, words: Sequence[str]) -> ExitCode:
         """Choose exit code 64 (usage error) or 1 for a missing argument or an invalid `--output-as`.

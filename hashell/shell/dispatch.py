@@ -359,7 +359,8 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     if not command.statement and not _takes_raw_arguments(command):
         session.tell(*check_characters(words, strict=False))
     arguments = command.parse(given, ".".join([*(level.name for level in session.stack[1:]), command.name]))
-    _refuse_late_dry_run(command, arguments)
+    _refuse_late_dry_run(command, [*arguments, *arguments.ignored])
+    session.warn_of_ignored(arguments.ignored)
     if not command.confirmed or not arguments.has("--yes"):
         return _call(session, command, words, arguments)
     options, session.options = session.options, replace(session.options, yes=True)

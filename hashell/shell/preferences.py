@@ -39,6 +39,8 @@ class Preference:
                     reason="invalid-value",
                 )
             return ",".join(names[:5])
+        if self.name == "color.style":
+            value = value.removeprefix("uppercase,").removesuffix(",uppercase")
         if self.choices == ("yes", "no"):
             if (chosen := boolean(value)) is not None:
                 return "yes" if chosen else "no"
@@ -112,6 +114,8 @@ _SHORT = {name.partition(".")[2].replace("_", "-"): name for name in PREFERENCES
 
 #: Names of commands that set an option of another name.
 _OTHER_NAMES = {"output": "color.style", "colorscheme": "color.scheme"}
+#: Options of crmsh that are safe to ignore. Others, such as core.no_ssh and the paths, are refused.
+UNUSED_PREFERENCES = ("core.dot", "core.dotty", "core.ptest", "core.ignore_missing_metadata")
 
 
 def preferences_file() -> Path:
@@ -119,10 +123,15 @@ def preferences_file() -> Path:
     return Path(base) / "hashell" / "hashell.conf"
 
 
-def find_preference(name: str) -> Preference:
-    """Return the preference with this name, whose section prefix is optional. Raises HashellError."""
+def lookup_preference(name: str) -> Preference | None:
+    """Return the preference with this name, whose section prefix is optional, or None."""
     name = _OTHER_NAMES.get(name, name)
-    found = PREFERENCES.get(name) or PREFERENCES.get(_SHORT.get(name.replace("_", "-"), ""))
+    return PREFERENCES.get(name) or PREFERENCES.get(_SHORT.get(name.replace("_", "-"), ""))
+
+
+def find_preference(name: str) -> Preference:
+    """Return the result of `lookup_preference`. Raises HashellError if there is none."""
+    found = lookup_preference(name)
     if found is None:
         names = " ".join(PREFERENCES)
         raise failed(f"there is no option {name}", f"options: {names}", reason="no-such-preference")

@@ -17,7 +17,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, Level
 from hashell.shell.diagnostics import NotConfirmed
 from hashell.shell.output import Output, wrap_to_terminal
-from hashell.shell.preferences import Preferences
+from hashell.shell.preferences import UNUSED_PREFERENCES, Preferences
 
 if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
@@ -91,8 +91,15 @@ class Session(Context):
         self._workspace: Workspace | None = None
         self._given = (self.options.force, self.options.wait, self.options.debug, self.options.style)
         for name, value in self.options.temporary.items():
-            self.preferences.set(name, value)
+            self.set_preference(name, value)
         self.apply_preferences()
+
+    def set_preference(self, name: str, value: str) -> None:
+        """Set a preference for this session, or warn that it has no effect. Raises HashellError."""
+        if name in UNUSED_PREFERENCES:
+            self.warn_of_ignored([name], "hashell does not have this option of crmsh")
+        else:
+            self.preferences.set(name, value)
 
     def apply_preferences(self) -> None:
         """Apply the preferences to all settings that the command line did not specify."""
@@ -203,6 +210,11 @@ class Session(Context):
                     self.output.tell(diagnostic, stderr=True)
             elif not (self.hides_notes and diagnostic.severity is Severity.NOTE):
                 self.output.tell(self.locate(diagnostic), self.adapt_hint)
+
+    def warn_of_ignored(self, words: list[str], hint: str = "--help shows the usage") -> None:
+        """Warn that the running command ignores these arguments, if there are any."""
+        if words:
+            self.warn_once(Warned(message=f"ignoring {', '.join(map(repr, words))}", hint=hint))
 
     def record_definition(self, statement: Statement) -> None:
         """Remember where a file defines an object, so that a later commit can report errors at that line."""

@@ -124,7 +124,7 @@ def test_edit_applies_the_edited_text(
     expected: list[str],
     code: int,
 ) -> None:
-    from hashell.shell.commands.configure.working_copy import edit
+    from hashell.shell.commands.configure.external_editor import edit
     from hashell.shell.session import Session
 
     hashell("configure", stdin=TWO)

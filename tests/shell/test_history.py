@@ -165,6 +165,17 @@ def test_logs_are_filtered_by_node_resource_and_period(hashell: Hashell, stored:
     assert "Log lines: 6" in look(hashell, stored, "info")[1]
 
 
+@pytest.mark.parametrize(
+    ("form", "documented"), [("resource", "resource .+"), ("node", "node node."), ("limit 1d 2d", "limit 2d 1d")]
+)
+def test_crmsh_form_is_accepted(hashell: Hashell, stored: str, form: str, documented: str) -> None:
+    with Path(stored, "node1", "hashell.log").open("a") as log:
+        log.write("2026-03-01 10:00:05,000 node1 crmd[7] NOTICE: Node node2 state is now lost\n")
+    given, wanted = (hashell("-H", stored, "history", *line.split()) for line in (form, documented))
+    assert given.code == wanted.code == 0 and given.out
+    assert given.out.count("\n") == wanted.out.count("\n")
+
+
 def test_events_are_summarized_and_limited_by_default(hashell: Hashell, stored: str) -> None:
     shown = look(hashell, stored, "events")[1]
     assert "10:00:02 p started on node1\n" in shown and "10:00:04 pp stopped on node1\n" in shown
@@ -196,7 +207,7 @@ def test_rotated_log_is_still_read(hashell: Hashell, stored: str) -> None:
         "transition 1 2",
         "transition log 1 2",
         "peinputs 5:7",
-        "limit 1H 2H",
+        "limit 1H 1H",
     ],
 )
 def test_invalid_command_gives_a_one_line_error(hashell: Hashell, stored: str, line: str) -> None:

@@ -32,7 +32,6 @@ from tests.support.hashellcommand import CIB, Hashell, parse_words
         ("resource failcount reset web", "resource cleanup web"),
         ("resource meta web priority=5", "resource meta RESOURCE set NAME VALUE"),
         ("node attribute node1 rack=7", "node attribute NODE set NAME VALUE"),
-        ("status nodes", "node show"),
         ("status --full", "status full"),
     ],
 )

@@ -234,8 +234,7 @@ def test_ban_applies_to_the_named_member(hashell: Hashell) -> None:
         (["ra", "info", "ocf:none:Nothing"], "Nothing"),
         (["ra", "list", "upstart"], "upstart"),
         (["resource", "status", "zz"], "resource zz does not exist"),
-        (["status", "loud"], "not an option"),
-        (["status", "--loud"], "unrecognized"),
+        (["status", "--loud"], "not an option"),
     ],
 )
 def test_invalid_command_gives_a_one_line_error(hashell: Hashell, words: list[str], message: str) -> None:

@@ -24,6 +24,41 @@ hashell has the levels, commands, abbreviations and configuration language of cr
 
 A script with a failing line exits with that line's code. crmsh exits with 0 if the last line is `quit`.
 
+## Forms that crmsh's manual omits
+
+| Form | Effect |
+| --- | --- |
+| `set NAME=VALUE` | As `set NAME VALUE`, for the parameters, secrets and attributes of resources and nodes |
+| `resource stop 'web*'` | A pattern selects resources, but no tags. Also for `start`, `restart`, `manage`, \
+`unmanage` and `maintenance` |
+| `status --as-xml`, `--node`, `--resource`, `--include`, `--exclude` | As in `crm_mon` |
+| Extra words after `status`, `verify`, `ra info` and `graph` | Ignored with a warning. `status node1` shows all nodes |
+| `node standby --all node1` | crmsh refuses it. hashell warns, and asks at a terminal, before it acts on all nodes |
+| `core.dot`, `core.dotty`, `core.ptest`, `core.ignore_missing_metadata` | These options are ignored with a warning |
+
+crmsh also accepts the following forms. hashell refuses them, because the result would differ from what was typed.
+
+| Form | What crmsh does |
+| --- | --- |
+| `resource param web set list=a b` | Drops `b`. Quote the value |
+| `resource move web node1 WORD`, `resource ban web WORD` | Drops a word that is neither a node nor a lifetime, so a \
+mistyped node bans the current one |
+| `resource trace web 10` | Drops the interval, and traces all operations |
+| `resource restart`, `configure delete` or `default-timeouts` without a name | Reports success |
+| `sbd purge WORD` | Removes SBD, even if the word is a mistyped `crashdump` |
+| Extra words after `cluster geo_init` and the other geo commands | Drops them, such as a second ticket without quotes |
+| An unknown global option | Drops it, even a mistyped `--cib=NAME` |
+| `core.no_ssh`, `path.*` and other options that hashell lacks | Follows them; hashell cannot |
+| `history transition WORD` | Shows the latest transition |
+
+These are not supported:
+
+- The options of `crm_mon` that read or write files, run agents or repeat the output, and `--output-as=none`.
+- An abbreviated `--all` at the `node` level, `NAME:IP` for a geo site, and `cluster crash_test --check-conf`.
+- From crmsh 5.1: `--now` for `cluster enable` and `disable`, `cluster health sbd`, and `-F` after an `sbd` command.
+
+## Commands
+
 """
 
 

@@ -138,8 +138,9 @@ _NEW_GEO = (
     Option("-a --arbitrator", "the booth arbitrator, a host that breaks ties between sites", "HOST"),
 )
 GEO_INIT = (_SITES, *_NEW_GEO, *_hide(_CONTACT, YES, _QUIET))
-GEO_JOIN = (_SITES, _CONTACT, *_hide(*_NEW_GEO, YES, _QUIET))
-GEO_ARBITRATOR = (_CONTACT, *_hide(_SITES, *_NEW_GEO, YES, _QUIET))
+_AGENT = Option("--use-ssh-agent", "has no effect: ssh uses the keys in ssh-agent anyway")
+GEO_JOIN = (_SITES, _CONTACT, *_hide(*_NEW_GEO, YES, _QUIET, _AGENT))
+GEO_ARBITRATOR = (_CONTACT, *_hide(_SITES, *_NEW_GEO, YES, _QUIET, _AGENT))
 CRASH_TEST = (
     Option("--kill-corosync", "kill corosync, or hashell's membership daemon"),
     Option("--kill-pacemakerd", "kill pacemakerd, or its hashell equivalent, hashelld"),

@@ -191,7 +191,7 @@ def _commands() -> tuple[Command, ...]:
                 "show [xml] [SPEC…]\n\nSPEC: an id or glob, type:KIND, tag:TAG, related:ID, changed, obscure:GLOB;\n"
                 "joined by `and` and `or`.\n\nExamples:\n    show type:primitive\n    show related:web\n"
                 "    show changed", read_only=True, example="show related:web", crmsh="same"),
-        Command("edit", "configure.working_copy:edit", "edit configuration objects in your editor", (_SPEC,),
+        Command("edit", "configure.external_editor:edit", "edit configuration objects in your editor", (_SPEC,),
                 "edit [xml] [SPEC…]\n\nOpens the objects in $EDITOR and applies your changes to the working copy. "
                 "Removing a statement\ndeletes its object.", example="edit web", needs="terminal",
                 crmsh="same"),
@@ -233,7 +233,7 @@ def _commands() -> tuple[Command, ...]:
                  Argument("FORMAT", "", ("dot", "svg", "png", "pdf"), optional=True)),
                 "graph [dot [FILE [FORMAT]]]\n\nWithout FILE, prints the dot source. Solid arrows are ordering "
                 "constraints, dashed arrows\ncolocations, and dotted arrows location constraints.",
-                example="graph dot", crmsh="same"),
+                example="graph dot", ignores_after=3, crmsh="other: opens no viewer, and has no `exportsettings`"),
         Command("rsctest", "configure.rsctest:rsctest", "test resources by calling their agents directly",
                 (Argument("RESOURCE", "resources", repeat=True), Argument("NODE", "nodes", optional=True, repeat=True)),
                 "rsctest RESOURCE… [NODE…]\n\nProbes the resources to check that they are stopped, starts and "
@@ -292,7 +292,7 @@ def _changes() -> tuple[Command, ...]:
                 "set ID.NAME VALUE\nset ID.OP.NAME VALUE\nset ID.OP.INTERVAL.NAME VALUE",
                 edits=True, example="set web.monitor.timeout 30s",
                 crmsh="same"),
-        Command("filter", "configure.working_copy:filter_",
+        Command("filter", "configure.external_editor:filter_",
                 "edit the configuration by piping it through a command",
                 (Argument("COMMAND"), Argument("SPEC", "specs", optional=True, repeat=True)),
                 'filter "COMMAND" [SPEC…]',

@@ -9,6 +9,7 @@ _PE = Argument("N|FILE", "files")
 _OPT_PE = Argument("N|FILE", "files", optional=True)
 _ABOUT = "N is a number from `peinputs`; 0 is the latest input, -1 the one before. FILE is a path or path suffix."
 _STATUS = Argument("status", "", ("status",), optional=True)
+_XML_STATUS = "other: `status` selects the whole CIB as XML, not the report of crm_mon"
 _WORDS = ("scores", "utilization", "actions", "nograph", "v")
 
 
@@ -57,15 +58,15 @@ def _transitions() -> tuple[Command, ...]:
         Command("show", "history.transitions:show", "show the configuration in a scheduler input",
                 (_PE, _STATUS),
                 f"show N|FILE|live [status]\n\n`status` shows the whole CIB as XML. {_ABOUT}",
-                read_only=True, example="source report\nshow -1", crmsh="same"),
+                read_only=True, example="source report\nshow -1", ignores_after=1, crmsh=_XML_STATUS),
         Command("diff", "history.transitions:diff", "compare two scheduler inputs",
                 (_PE, _PE, _STATUS, Argument("html", "", ("html",), optional=True)),
                 f"diff N|FILE|live N|FILE|live [status] [html]\n\nhtml prints an HTML table. {_ABOUT}",
-                read_only=True, example="source report\ndiff 1 live", crmsh="same"),
+                read_only=True, example="source report\ndiff 1 live", ignores_after=2, crmsh=_XML_STATUS),
         Command("wdiff", "history.sessions:wdiff", "compare two scheduler inputs word by word",
                 (_PE, _PE, _STATUS),
                 f"wdiff N|FILE|live N|FILE|live [status]\n\nMarks [-removed-] and {{+added+}} words. {_ABOUT}",
-                read_only=True, example="source report\nwdiff 1 2", crmsh="same"),
+                read_only=True, example="source report\nwdiff 1 2", ignores_after=2, crmsh=_XML_STATUS),
         Command("session", "history.sessions:session",
                 "save or restore the history source, period and filters",
                 (Argument("VERB", "", ("save", "load", "delete", "pack", "update", "list"), optional=True),
@@ -93,7 +94,8 @@ def _logs() -> tuple[Command, ...]:
                  Argument("FORMAT", "", ("svg", "png", "pdf"), optional=True)),
                 "graph [N|FILE] [dot] [OUT [FORMAT]]\n\nWithout OUT, prints the dot source. If OUT ends in .svg, "
                 ".png or .pdf, writes an image.",
-                example="source report\ngraph 1", crmsh="same"),
+                example="source report\ngraph 1", ignores_after=4,
+                crmsh="other: draws the transition, where crmsh draws the configuration"),
         Command("log", "history_logs:log", "show the merged logs of the nodes", (_NODES,), "log [NODE…]",
                 read_only=True, example="source report\nlog node1", crmsh="same"),
         Command("events", "history_logs:events", "show recent node and resource events",
@@ -103,12 +105,12 @@ def _logs() -> tuple[Command, ...]:
                 formats_output=True, read_only=True, example="source report\nevents",
                 crmsh="better: summarizes the last ten events; `events log` shows the log lines"),
         Command("resource", "history_logs:resource", "show the logged events of the named resources",
-                (Argument("RESOURCE", "resources", repeat=True),),
-                "resource RESOURCE…\n\nTakes names or regular expressions. A group or clone includes its members.",
+                (Argument("RESOURCE", "resources", optional=True, repeat=True),),
+                "resource [RESOURCE…]\n\nTakes names or regular expressions. A group or clone includes its members.",
                 read_only=True, example="source report\nresource web", crmsh="same"),
         Command("node", "history_logs:node", "show when the named nodes joined, were lost or were fenced",
-                (Argument("NODE", "nodes", repeat=True),),
-                "node NODE…\n\nTakes names or regular expressions. Shows when a node joined, was lost, went into "
+                (_NODES,),
+                "node [NODE…]\n\nTakes names or regular expressions. Shows when a node joined, was lost, went into "
                 "standby or was\nfenced.",
                 read_only=True, example="source report\nnode node1", crmsh="same"),
         Command("failover", "history.failover:failover", "show the timeline of a failover",

@@ -20,5 +20,7 @@ def maintenance_level() -> Level:
                 "action RESOURCE ACTION [ssh]\n\nExcept for monitor and validate-all, requires maintenance mode, "
                 "because the cluster would otherwise\ntreat the result as a failure. -F overrides this.\nssh runs "
                 "the action on every node where the resource is active.",
-                example="action web monitor", needs="cluster", crmsh="same", changes_hosts=True),
+                example="action web monitor", needs="cluster", changes_hosts=True,
+                crmsh="other: `ssh` selects the nodes where the resource is active. crmsh selects all nodes, but only "
+                      "this one to start, promote or demote"),
     ))  # fmt: skip

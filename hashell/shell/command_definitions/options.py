@@ -20,12 +20,13 @@ def _setter_command(name: str, value: str) -> Command:
     preference = find_preference(name)
     return Command(
         name,
-        f"options:set_{name.replace('-', '_')}",
+        f"options:set_one {preference.name}",
         f"set the shell preference {preference.name}",
-        (Argument("VALUE", "", preference.choices),),
+        (Argument("VALUE", "", preference.choices, optional=name == "user"),),
         f"{name} VALUE\n\n{preference.about}",
+        (name.replace("-", "_"),) if "-" in name else (),
         example=f"{name} {value}",
-        crmsh="same",
+        crmsh="other: `uppercase` has no effect" if name == "output" else "same",
     )
 
 

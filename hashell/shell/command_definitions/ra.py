@@ -26,10 +26,10 @@ def ra_level() -> Level:
                 "info [CLASS:[PROVIDER:]]TYPE\ninfo TYPE CLASS [PROVIDER]\ninfo cluster\ninfo pacemaker-fenced\n\n"
                 "`info cluster` describes the cluster properties, and `info pacemaker-fenced` the parameters "
                 "common\nto all fence devices.",
-                ("meta",), read_only=True, example="info ocf:pacemaker:Dummy",
+                ("meta",), read_only=True, example="info ocf:pacemaker:Dummy", ignores_after=3,
                 crmsh="same"),
         Command("validate", "ra:validate", "check parameter values with an agent's validate-all action",
                 (agent, Argument("NAME=VALUE", "agent_values", optional=True, repeat=True)),
                 "validate [CLASS:[PROVIDER:]]TYPE [NAME=VALUE…]", example="validate ocf:pacemaker:Dummy op_sleep=0",
-                crmsh="same"),
+                crmsh="better: refuses a parameter that the agent does not have"),
     ), help=_OWN)  # fmt: skip

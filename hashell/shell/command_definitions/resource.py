@@ -22,15 +22,15 @@ _HOW = Argument("OPTION", "", ("force",), optional=True, repeat=True)
 _FORCE = Argument("force", "", ("force",), optional=True)
 _VERB = Argument("set|delete|show", "", ("set", "delete", "show"))
 _SECRET_VERBS = ("set", "stash", "unstash", "delete", "show", "get", "check", "sync")
-_NAME = Argument("NAME")
+_NAME = Argument("NAME", joins_value=True)
 _VALUE = Argument("VALUE", optional=True)
 
 
 def _attribute(name: str, handler: str, what: str, example: str, crmsh: str) -> Command:
     return Command(
         name, handler, f"show or change a {what} of a resource", (_RSC, _VERB, _NAME, _VALUE),
-        f"{name} RESOURCE set NAME VALUE\n{name} RESOURCE delete NAME\n{name} RESOURCE show NAME", changes=True,
-        example=example, confirmed=name == "utilization", edits=True, crmsh=crmsh,
+        f"{name} RESOURCE set NAME VALUE|NAME=VALUE\n{name} RESOURCE delete NAME\n{name} RESOURCE show NAME",
+        changes=True, example=example, confirmed=name == "utilization", edits=True, crmsh=crmsh,
     )  # fmt: skip
 
 
@@ -47,10 +47,10 @@ def _actions() -> tuple[Command, ...]:
                 "Stopping a group\nmember also stops the members after it, which depend on it.", changes=True,
                 edits=True, example="stop cache", crmsh="same"),
         Command("restart", "resource.relocation:restart", "stop resources and start them again", (_RSCS,),
-                "restart RESOURCE… [--node NODE]\n\nWaits for the stop and then for the start, and reports progress. If you "
-                "interrupt it, the resources\nare started again. A resource that is not running is just started.\n\n"
-                "--node restarts only the instance of a clone or bundle on NODE, through a temporary ban. If that\n"
-                "instance is promoted, another one may be promoted instead.",
+                "restart RESOURCE… [--node NODE]\n\nWaits for the stop and then for the start, and reports progress. "
+                "If you interrupt it, the resources\nare started again. A resource that is not running is just "
+                "started.\n\n--node restarts only the instance of a clone or bundle on NODE, through a temporary ban. "
+                "If that\ninstance is promoted, another one may be promoted instead.",
                 changes=True, example="restart web", needs="cluster",
                 crmsh="better: --node restarts one instance of a clone",
                 options=(Option("--node", "restart only the instance on this node", "NODE", completer="nodes"),)),
@@ -110,7 +110,7 @@ def _actions() -> tuple[Command, ...]:
         Command("clear", "actions:run clear", "remove the constraints created by move and ban",
                 (_RSC, _NODE),
                 "clear RESOURCE [NODE]", ("unmove", "unban", "unmigrate"), changes=True,
-                edits=True, example="clear spare", needs="cluster", crmsh="same"),
+                edits=True, example="clear spare", needs="cluster", crmsh="better: NODE limits it to one node"),
         Command("cleanup", "resource.control:cleanup",
                 "clear resource failures, so that the cluster tries again",
                 (_OPT_RSC, _NODE, _FORCE), "cleanup [RESOURCE] [NODE] [force]", changes=True,
@@ -187,8 +187,8 @@ def resource_level() -> Level:
                 "[OPERATION [INTERVAL]]\n\nFor set, OPERATION defaults to monitor. Without OPERATION, delete and\n"
                 "setting 0 clear the counts of all operations.", example="failcount web show node1", crmsh="same"),
         Command("secret", "resource.secret:secret", "store a sensitive parameter in files on the nodes, not in the CIB",
-                (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True), Argument("NAME", optional=True),
-                 Argument("VALUE", optional=True, repeat=True)),
+                (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True),
+                 Argument("NAME", optional=True, joins_value=True), Argument("VALUE", optional=True, repeat=True)),
                 "secret RESOURCE set PARAMETER [VALUE|--file PATH] [--skip-unreachable]\n"
                 "secret RESOURCE stash|unstash|delete PARAMETER [--skip-unreachable]\n"
                 "secret RESOURCE show|get|check PARAMETER\nsecret RESOURCE sync PARAMETER [--from NODE]\n"

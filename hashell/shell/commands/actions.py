@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import fnmatch
 from collections.abc import Callable
 
 from lxml.etree import _Element
 
 from hashell.grammar.edit.meta_attributes import find_overriding_members
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.syntax_tree import RESOURCES
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
@@ -46,7 +48,8 @@ def run_actions(session: Session, *actions: Action) -> Runner:
 
     The option -w waits for its goals later. A move that removes its constraint always waits.
     """
-    runner = Runner(session, *(_ask_about_members(session, action) for action in actions))
+    matched = dict.fromkeys(each for action in actions for each in _expand_pattern(session, action))
+    runner = Runner(session, *(_ask_about_members(session, action) for action in matched))
     declaration = runner.declaration
     if declaration.may_delete:
         _validate_deletion(session, runner.edit)
@@ -56,6 +59,14 @@ def run_actions(session: Session, *actions: Action) -> Runner:
     if actions[0].verb == "delete" and not session.is_file:
         session.report_result(f"deleted {' '.join(each.subject for each in runner.actions)}")
     return runner
+
+
+def _expand_pattern(session: Session, action: Action) -> list[Action]:
+    """Return an action for each resource that a subject such as `web*` matches, if crmsh allows a pattern there."""
+    if {*"*?["}.isdisjoint(action.subject) or not (action.declaration.meta or action.verb == "restart"):
+        return [action]
+    ids = [each.get("id", "") for each in session.cib().section("resources").iter(*RESOURCES)]
+    return [replace(action, subject=name) for name in fnmatch.filter(ids, action.subject)] or [action]
 
 
 def _validate_deletion(session: Session, edit: Edit) -> None:

@@ -121,11 +121,10 @@ def limit(session: Session, words: list[str]) -> None:
     now = time.time()
     start = parse_time(words[0], now) if words else 0.0
     end = parse_time(words[1], now) if len(words) > 1 else float("inf")
-    if start >= end:
+    start, end = sorted((start, end))
+    if start == end:
         raise failed(
-            f"the period {format_period(start, end)} is empty",
-            "the earlier time comes first: limit FROM TO",
-            reason="invalid-period",
+            f"the period {format_period(start, end)} is empty", "give two different times", reason="invalid-period"
         )
     if start > now:
         session.tell(Warned(message=f"{words[0]} is in the future", hint='name the day too: "2026-01-31 14:30"'))
@@ -291,7 +290,7 @@ def resolve_log_names(session: Session, found: Records) -> Names:
 def node(session: Session, words: list[str]) -> None:
     """Print the events of the nodes that match names or regular expressions."""
     found = session_records(session)
-    wanted = [_pattern(rf"\b(?:{word})\b") for word in words]
+    wanted = [_pattern(rf"\b(?:{word})\b") for word in words or [r"\w+"]]
     _print(session, [e for e in found.events() if _is_about_nodes(e) and any(p.search(e.text) for p in wanted)])
 
 
@@ -304,7 +303,7 @@ def resource(session: Session, words: list[str]) -> None:
     found = session_records(session)
     inputs = found.inputs()
     cib = read_input(inputs[-1].path) if inputs else None
-    names = {name for word in words for name in _member_patterns(cib, word)}
+    names = {name for word in words or [".+"] for name in _member_patterns(cib, word)}
     wanted = [_pattern(rf"(?:^|[^\w.-])(?:{name})(?:[_:\s]|$)") for name in sorted(names)]
     lines = [line for line in found.events(agents=True) if any(p.search(line.text) for p in wanted)]
     _print(session, list(_expand_failures(lines)))

@@ -41,6 +41,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
     name, what = words[0], words[1]
     if words[2:] == ["ssh"]:
         return _run_on_active_nodes(session, name, what)
+    session.warn_of_ignored(words[2:])
     element = session.workspace.config.get(name)
     if element.tag != "primitive":
         raise failed(

@@ -36,6 +36,9 @@ def _target_nodes(session: Session, words: Arguments) -> list[str]:
     cib = session.cib()
     known = cib.node_names()
     if words.has("--all"):  # guest and bundle nodes follow their hosts, unless they have a node entry
+        session.warn_of_ignored(words, "--all selects every node")
+        if words and session.is_typed:
+            session.confirm("Apply the command to all nodes")
         inside = (NodeKind.GUEST, NodeKind.BUNDLE)
         return [name for name in known if cib.find_node(name) is not None or cib.node_kind(name) not in inside]
     here = session.options.node or os.uname().nodename
@@ -85,7 +88,7 @@ def _run(session: Session, verb: str, words: Arguments, note: str) -> list[str]:
 
 def standby(session: Session, words: Arguments) -> None:
     nodes = Arguments((word for word in words if word not in ("reboot", "forever")), words.options)
-    if "reboot" in words[-1:]:
+    if "reboot" in words and words[-1] != "forever":
         _run(session, "standby-until-reboot", nodes, "put {} in standby until it restarts")
     else:
         _run(session, "standby", nodes, "put {} in standby")

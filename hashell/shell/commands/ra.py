@@ -42,7 +42,8 @@ def list_(session: Session, words: list[str]) -> None:
 
 def providers(session: Session, words: list[str]) -> None:
     agents = ClusterAgents(session.connection)
-    found = [p for p in agents.registry.providers("ocf") if words[0] in agents.types("ocf", p)]
+    standard = words[1] if words[1:] else "ocf"
+    found = [p for p in agents.registry.providers(standard) if words[0] in agents.types(standard, p)]
     if not found:
         raise failed(f"no provider has an agent {words[0]}", "see: ra list ocf", reason="no-such-agent")
     session.out(" ".join(found))

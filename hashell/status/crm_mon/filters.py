@@ -1,20 +1,26 @@
-"""The sections, nodes and resources that `crm_mon` shows."""
+"""The sections, nodes and resources that `crm_mon` and `status` show."""
 
 from __future__ import annotations
 
+import argparse
 from collections.abc import Callable, Iterable
 from typing import Any
 
 from lxml import etree
 
-from hashell.agenttools.errors import ToolError
+from hashell.client.diagnostics import CommandFailed
 from hashell.grammar.syntax_tree import detach
 from hashell.lightclass import replace
 from hashell.model.cib.document import nodes_matching
-from hashell.model.text.xml_format import xpath_literal
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.release import PACEMAKER_VERSION
+from hashell.model.text.xml_format import pretty, xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine import Entry, Resource, Variant
 from hashell.status.crm_mon.facts import Facts
+from hashell.status.crm_mon.report import status_report
+from hashell.status.crm_mon.xml_report import report_xml
 from hashell.status.listing.display import Display
 from hashell.status.listing.failures import split_operation_key
 
@@ -25,7 +31,7 @@ _OPTIONAL = ("attributes", "bans", "failcounts", "operations", "tickets")
 _NAMED = (*_ON_BY_DEFAULT, *_OPTIONAL, *_FENCING)
 #: Only XML has the section `options`, so it cannot be selected by name.
 _GROUPS = {"all": (*_NAMED, "options"), "summary": _SUMMARY, "fencing": tuple(_FENCING)}
-SECTIONS = ("none", *_GROUPS, *_NAMED)
+_SECTIONS = ("none", *_GROUPS, *_NAMED)
 #: The XML elements of each section.
 _ELEMENTS = {
     "stack": ("summary/stack",),
@@ -43,17 +49,44 @@ _ELEMENTS = {
 }
 
 
+def add_filter_options(add: Callable[..., object]) -> None:
+    """Register the options of `filtered_report` through `add`, which adds an option that takes a value."""
+    names = f"these comma-separated status sections: {', '.join(_SECTIONS)}"
+    add("-I", "--include", text=f"show {names}", dest="sections", action="append", type=lambda word: (True, word))
+    add("-U", "--exclude", text=f"hide {names}", dest="sections", action="append", type=lambda word: (False, word))
+    add("--node", text="show only this node, or the nodes with this tag")
+    add("--resource", text="show only this resource, or the resources with this tag")
+
+
+def filtered_report(facts: Facts, given: argparse.Namespace, form: str) -> str:
+    """Render the part of the status that the options select. With `--as-xml`, the root element is the legacy one."""
+    _narrow(facts, given.node, given.resource)
+    if form != "xml":
+        text = status_report(facts, form)
+        if given.sections or given.node:  # an omitted section leaves its separator behind
+            text = text.lstrip("\n").replace("\n\n\n", "\n\n")
+        return text
+    report = report_xml(facts)
+    _remove_omitted_sections(report, facts.display)
+    if not given.as_xml:
+        return pretty(report)
+    legacy = etree.Element("crm_mon", version=PACEMAKER_VERSION)
+    legacy.extend([section for section in report if section.tag != "status"])
+    return pretty(legacy)
+
+
 def select_sections(display: Display, choices: Iterable[tuple[bool, str]]) -> Display:
     """Return the display settings that result from crm_mon's --include and --exclude options, in order.
 
-    Raises ToolError for an unsupported section.
+    Raises HashellError for an unsupported section.
     """
     shown = dict.fromkeys((*_ON_BY_DEFAULT, "options"), True) | {name: getattr(display, name) for name in _OPTIONAL}
     shown |= dict.fromkeys(_FENCING, display.fencing_level > 0) | {"fencing-succeeded": display.fencing_level > 1}
     for include, names in choices:
         for name in names.split(","):
-            if name not in SECTIONS:
-                raise ToolError(f"unsupported section '{name}': expected {', '.join(SECTIONS)}")
+            if name not in _SECTIONS:
+                message = f"unsupported section '{name}': expected {', '.join(_SECTIONS)}"
+                raise HashellError(CommandFailed(message=message, reason="invalid-value"), exit_code=ExitCode.USAGE)
             if name == "none":
                 shown = dict.fromkeys(shown, not include)
             else:
@@ -64,7 +97,7 @@ def select_sections(display: Display, choices: Iterable[tuple[bool, str]]) -> Di
     return replace(display, omitted=tuple(name for name in shown if not shown[name]), fencing_level=level, **optional)
 
 
-def remove_omitted_sections(report: etree._Element, display: Display) -> None:
+def _remove_omitted_sections(report: etree._Element, display: Display) -> None:
     """Remove the sections that are not selected from an XML status report."""
     paths = [path for name in display.omitted for path in _ELEMENTS.get(name, ())]
     if not display.operations and not display.failcounts:
@@ -74,7 +107,7 @@ def remove_omitted_sections(report: etree._Element, display: Display) -> None:
             detach(element)
 
 
-def narrow(facts: Facts, node: str | None, resource: str | None) -> None:
+def _narrow(facts: Facts, node: str | None, resource: str | None) -> None:
     """Limit a report to its fencing sections, and to a node and a resource, each of which may be a tag."""
     states = [state for name, state in _FENCING.items() if name not in facts.display.omitted]
     events = [event for event in facts.beside.fencing if event.state in states]

@@ -20,19 +20,12 @@ from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import parse, pretty
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.shadows import with_live_status
+from hashell.shell.command_definitions.cibstatus import OPERATIONS, PREVIEW_WORDS, RESULTS, STATUSES
 from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 from hashell.status.history.history_files import read_input
 from hashell.status.simulation.trial_status import TrialStatus
-
-OPERATIONS = ("monitor", "probe", "start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from")
-_RCS = {"success": 0, "unknown": 1, "generic": 1, "args": 2, "unimplemented": 3, "perm": 4, "installed": 5,
-        "configured": 6, "not_running": 7, "promoted": 8, "master": 8, "failed_promoted": 9,
-        "failed_master": 9}  # fmt: skip
-
-#: Status words and their numbers in the CIB.
-_STATUS = {"pending": -1, "done": 0, "cancelled": 1, "timeout": 2, "notsupported": 3, "error": 4}
 
 
 def _simulated_status(session: Session) -> TrialStatus:
@@ -199,20 +192,20 @@ def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | 
     for word in words:
         if word in nodes and not target:
             target = word
-        elif rc is None and (word in _RCS or (word.isascii() and word.isdigit())):
-            rc = _RCS[word] if word in _RCS else int(word)
-        elif state is None and word in _STATUS:
-            state = _STATUS[word]
+        elif rc is None and (word in RESULTS or (word.isascii() and word.isdigit())):
+            rc = RESULTS[word] if word in RESULTS else int(word)
+        elif state is None and (word in STATUSES or (word.isascii() and word.isdigit())):
+            state = STATUSES[word] if word in STATUSES else int(word)
         elif rc is None:
             raise failed(
                 f"'{word}' is not an operation result",
-                f"results: {' '.join(_RCS)}, or a number",
+                f"results: {' '.join(RESULTS)}, or a number",
                 reason="invalid-value",
             )
         else:
             raise failed(
                 f"'{word}' is neither a node nor a status",
-                f"nodes: {' '.join(nodes)}; status: {' '.join(_STATUS)}",
+                f"nodes: {' '.join(nodes)}; status: {' '.join(STATUSES)}",
                 reason="invalid-value",
             )
     if not target and len(nodes) == 1:
@@ -220,7 +213,7 @@ def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | 
     if rc is None or not target:
         raise failed(
             "missing node name" if rc is not None else "missing operation result",
-            f"nodes: {' '.join(nodes)}" if rc is not None else f"results: {' '.join(_RCS)}",
+            f"nodes: {' '.join(nodes)}" if rc is not None else f"results: {' '.join(RESULTS)}",
             reason="missing-argument",
         )
     return rc, state, target
@@ -228,23 +221,29 @@ def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | 
 
 def run(session: Session, words: list[str]) -> None:
     """Print the actions of the next transition for the simulated status."""
-    from hashell.status.simulation.plan import plan_of, score_lines
+    from hashell.status.simulation.plan import plan_of
 
-    _check_arguments(words, "run")
+    check_preview_words("cibstatus", "run", words)
     cib = _simulated_status(session).cib
     for line in plan_of(cib).lines():
         session.out(line)
-    if {"scores", "utilization"} & set(words):
-        for line in score_lines(cib, utilization="utilization" in words, scores="scores" in words):
-            session.out(line)
+    print_scores(session, cib, words)
 
 
-def _check_arguments(words: list[str], command: str) -> None:
+def check_preview_words(level: str, command: str, words: list[str]) -> None:
+    """Raise HashellError for a word that `configure ptest` and the commands like it do not have."""
     for word in words:
-        if word not in ("nograph", "scores", "utilization") and word.strip("v"):
-            raise usage_error(
-                "cibstatus", f"{command} [nograph] [v…] [scores] [utilization]", f"'{word}' is not an option"
-            )
+        if word not in PREVIEW_WORDS and word.strip("v"):
+            raise usage_error(level, f"{command} [v…] [{'] ['.join(PREVIEW_WORDS)}]", f"'{word}' is not an option")
+
+
+def print_scores(session: Session, cib: Element, words: list[str], silent: tuple[()] | None = ()) -> None:
+    """Print the scores and the utilization, if the words ask for them. `silent` is as for `score_lines`."""
+    from hashell.status.simulation.plan import score_lines
+
+    if {"scores", "utilization"} & set(words):
+        for line in score_lines(cib, silent, scores="scores" in words, utilization="utilization" in words):
+            session.out(line)
 
 
 def simulate(session: Session, words: list[str]) -> None:
@@ -252,7 +251,7 @@ def simulate(session: Session, words: list[str]) -> None:
     from hashell.status.simulation.simulator import Request, Simulation
     from hashell.status.time_formats import host_now
 
-    _check_arguments(words, "simulate")
+    check_preview_words("cibstatus", "simulate", words)
     texts: list[str] = []
     request = Request(
         schedule=True, execute=True, show_scores="scores" in words, show_utilization="utilization" in words

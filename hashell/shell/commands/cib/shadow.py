@@ -96,6 +96,7 @@ def _record_base(session: Session, path: Path, live: etree._Element | None) -> N
 
 
 def new(session: Session, words: list[str]) -> None:
+    words = ["force" if word == "--force" else word for word in words]
     options = [w for w in words if w in ("withstatus", "force", "empty")]
     names = [w for w in words if w not in options]
     if len(names) > 1:
@@ -151,6 +152,7 @@ def use(session: Session, words: list[str]) -> None:
             reason="uncommitted-changes",
         )
     names = [word for word in words if word != "withstatus"]
+    session.warn_of_ignored(names[1:])
     name = names[0] if names else "live"
     if name != "live":
         path = _require_shadow(session, name)

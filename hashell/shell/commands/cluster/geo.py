@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from hashell.client.host import all_hosts
 from hashell.deploy import geo
 from hashell.deploy.setup_plan import execute_plan
@@ -31,7 +33,8 @@ def geo_init(session: Session, words: Arguments) -> None:
         geo.parse_sites(words.get("--clusters")),
     )
     address = geo.own_address(running, hosts, clusters)
-    booth = geo.new_booth(clusters, words.get("--tickets").split(), words.get("--arbitrator"))
+    tickets = re.findall(r"[^\s,;]+", words.get("--tickets"))
+    booth = geo.new_booth(clusters, tickets, words.get("--arbitrator"))
     execute_plan(geo.plan_site(running, hosts, booth, address), session.tell)
 
 

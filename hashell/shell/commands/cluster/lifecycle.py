@@ -82,6 +82,8 @@ def _parse_node_arguments(session: Session, words: Arguments, command: str) -> t
     The count is None without --embedded. It defaults to the size of the existing cluster, or 3. Raises HashellError.
     """
     names = [*words, ALL] if words.has(ALL) else list(words)
+    if words.has(ALL):
+        session.warn_of_ignored(words, "--all selects every node")
     if not words.has("--embedded"):
         return None, names
     count = words.get("--embedded")
@@ -478,7 +480,7 @@ def _print_link_status(session: Session) -> None:
 
 def wait(session: Session, words: list[str]) -> ExitCode:
     text = words[0] if words else "60"
-    if not text.isdigit():
+    if not text.replace(".", "", 1).isdecimal():
         raise usage_error("cluster", "wait_for_startup [SECONDS]", f"'{text}' is not a number of seconds")
     settings = NodeSettings()
     if running_pid(settings) and nodes_to_ask(settings):

@@ -361,14 +361,10 @@ def leave(session: Session) -> bool:
 
 
 def ptest(session: Session, words: list[str]) -> None:
-    known = ("nograph", "scores", "utilization", "actions")
-    for word in words:
-        if word not in known and word.strip("v"):
-            raise usage_error("configure", "ptest [scores] [utilization] [actions]", f"'{word}' is not an option")
-    from hashell.shell.commands.cib.cibstatus import with_trial_status
+    from hashell.shell.commands.cib.cibstatus import check_preview_words, print_scores, with_trial_status
     from hashell.status.simulation.cleanup import plan_after_cleanup
-    from hashell.status.simulation.plan import score_lines
 
+    check_preview_words("configure", "ptest", words)
     cib = with_trial_status(session, session.workspace.outcome())
     plan = plan_after_cleanup(cib, read_expired_node_ids(session, cib))
     if "actions" in words and not any(plan):
@@ -380,9 +376,7 @@ def ptest(session: Session, words: list[str]) -> None:
         )
     for line in plan.lines():
         session.out(line)
-    if {"scores", "utilization"} & set(words):
-        for line in score_lines(cib, scores="scores" in words, utilization="utilization" in words):
-            session.out(line)
+    print_scores(session, cib, words)
 
 
 # -- files -------------------------------------------------------------------------------------------------------
@@ -408,15 +402,3 @@ def save(session: Session, words: list[str]) -> None:
         write_atomically(Path(path), text)
     except OSError as error:
         raise HashellError(UnreadableFile(path=path, reason=error.strerror or str(error))) from None
-
-
-def edit(session: Session, words: list[str]) -> None:
-    from hashell.shell.commands.configure import external_editor
-
-    external_editor.edit(session, words)
-
-
-def filter_(session: Session, words: list[str]) -> None:
-    from hashell.shell.commands.configure import external_editor
-
-    external_editor.filter_(session, words)

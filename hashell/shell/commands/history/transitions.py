@@ -10,12 +10,12 @@ from hashell.grammar.configuration import Configuration
 from hashell.model.secrets import redact_configuration
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
+from hashell.shell.command_definitions.cibstatus import PREVIEW_WORDS
+from hashell.shell.commands.cib.cibstatus import print_scores
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.status.history.history_files import PeInput, Records, read_input
 from hashell.status.history.transition_log import TransitionLog, find_start, is_step, tags
-
-_WORDS = ("scores", "nograph", "utilization", "actions")
 
 
 def peinputs(session: Session, words: list[str]) -> None:
@@ -81,26 +81,24 @@ def transition(session: Session, words: list[str]) -> None:
             else:
                 session.out(" ".join(tags(log, one.name)))
         return
-    names = [w for w in words if w not in _WORDS and w.strip("v")]
+    names = [w for w in words if w not in PREVIEW_WORDS and w.strip("v")]
     if len(names) > 1:
         raise failed(
             f"unexpected argument '{names[1]}'",
-            f"expected one transition name or number, optionally with the keywords {', '.join(_WORDS)}",
+            f"expected one transition name or number, optionally with the keywords {', '.join(PREVIEW_WORDS)}",
             reason="unexpected-argument",
         )
     _show_transition(session, found, found.choose(names[0] if names else ""), words)
 
 
 def _show_transition(session: Session, found: Records, one: PeInput, words: list[str]) -> None:
-    from hashell.status.simulation.plan import plan_of, score_lines
+    from hashell.status.simulation.plan import plan_of
 
     cib = read_input(one.path)
     session.out(_head(one).rstrip())
     for line in plan_of(cib, None).lines():
         session.out(line)
-    if {"scores", "utilization"} & set(words):
-        for line in score_lines(cib, None, scores="scores" in words, utilization="utilization" in words):
-            session.out(line)
+    print_scores(session, cib, words, None)
     if "actions" in words:
         return
     for entry in TransitionLog(found.lines()).of(one.name, one.when)[0]:

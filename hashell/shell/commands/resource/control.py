@@ -46,8 +46,13 @@ def active_nodes(session: Session, name: str) -> list[str]:
 
 
 def trace(session: Session, words: list[str]) -> None:
-    folder = words[-1] if "/" in words[-1] and len(words) > 1 else ""
-    operation, interval = (*(words[1:-1] if folder else words[1:]), "", "")[:2]
+    folders = [word for word in words[1:] if "/" in word]
+    others = [word for word in words[1:] if word not in folders]
+    session.warn_of_ignored([*folders[1:], *others[2:]])
+    folder = "".join(folders[:1])
+    operation, interval = (*others, "", "")[:2]
+    if interval and operation[:1].isdigit():  # crmsh takes them in any order
+        operation, interval = interval, operation
     apply_edit(session, lambda cib: agent_tracing.trace(cib, words[0], operation, interval, folder))
     if operation in ("start", "stop"):
         session.note(
@@ -68,6 +73,7 @@ def _clean(session: Session, verb: str, words: list[str]) -> tuple[str, str]:
     names = [word for word in words if word != "force"]
     if not session.is_file:  # a CIB file reports unsupported operations itself
         require_known(session.cib(), names)
+    session.warn_of_ignored(names[2:])
     resource, node = (*names, "", "")[:2]
     run_actions(session, Action(verb, resource, node))
     return resource or "all resources", node

@@ -3,42 +3,35 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, NoReturn
+from itertools import pairwise
+from typing import Any, NoReturn
 
 from hashell.client.sources import find_source
 from hashell.lightclass import replace
-from hashell.model.diagnostics import HashellError, Severity
+from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.shell.command_definitions.status import STATUS_FORMS, STATUS_KEYWORDS
+from hashell.shell.command_options import is_option
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
-if TYPE_CHECKING:
-    from hashell.status.listing.display import Display
-
-# The crm_mon option for each keyword of `status` (docs/reference/crm-language.md 8). The options work directly too.
-_OPTIONS: Mapping[str, str] = {
-    "bynode": "-n", "inactive": "-r", "ops": "-o", "timing": "-t", "failcounts": "-f", "verbose": "", "quiet": "",
-    "simple": "",
-    "tickets": "-c", "noheaders": "-D", "detail": "-R", "brief": "-b", "full": "-ncrft",
-}  # fmt: skip
-_FORMS = ("xml", "json", "html")
+#: Scripts may use these abbreviations, which were unique in earlier releases.
+_OPTIONS = {**STATUS_KEYWORDS, "--i": "-r", "--in": "-r", "--n": "-L", "--o": "-o"}
+#: The options whose value may look like a keyword.
+_FILTERS = ("-I", "--include", "-U", "--exclude", "--node", "--resource")
 
 
 def status(session: Session, words: list[str]) -> None:
     """Print the cluster status in crm_mon's format, followed by any problems."""
     from hashell.status.crm_mon.facts import gather, last_known_facts
+    from hashell.status.crm_mon.filters import filtered_report, select_sections
+    from hashell.status.crm_mon.options import display_of
     from hashell.status.crm_mon.report import full_report
 
-    form, options = session.options.form, []
-    for word in words:
-        if word in _FORMS:
-            form = word
-        elif word in _OPTIONS or word.startswith("-"):
-            options.append(_OPTIONS.get(word, word))
-        else:
-            raise _unknown_option(f"'{word}' is not an option")
-    display = replace(_display([option for option in options if option] or ["-r"], form), lost=form != "xml")
+    given, form = _parse(session, words)
+    display = replace(display_of(given, form), lost=form != "xml")
+    if given.sections:
+        display = select_sections(display, given.sections)
     request = " ".join(["hashell", "status", *words])
     show = session.output.print_report if form == "text" else session.out
     try:
@@ -54,6 +47,9 @@ def status(session: Session, words: list[str]) -> None:
         from hashell.operations.shadows import warn_of_missing_status
 
         warn_of_missing_status(session)
+    if given.sections or given.node or given.resource or given.as_xml:  # a part of the CIB would show false problems
+        show(filtered_report(facts, given, form).rstrip("\n"))
+        return
     if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
         from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 
@@ -67,43 +63,70 @@ def status(session: Session, words: list[str]) -> None:
         session.tell(*([removed] if removed is not None else []))
 
 
-def _display(options: list[str], form: str) -> Display:
-    from hashell.status.crm_mon.options import display_of
+def _parse(session: Session, words: list[str]) -> tuple[argparse.Namespace, str]:
+    """Return crm_mon's options and the output format. As crm_mon does, ignore a word that is not an option."""
+    form, options = session.options.form, []
+    for previous, word in pairwise(["", *words]):
+        if previous in _FILTERS:
+            options.append(word)
+        elif word in STATUS_FORMS:
+            form = word
+        elif option := _OPTIONS.get(word, word):
+            options.append(option)
+    given, ignored = build_parser().parse_known_args(options)
+    if unknown := [word for word in ignored if is_option(word)]:
+        raise _unknown_option(f"'{unknown[0]}' is not an option")
+    if ignored:
+        from hashell.shell.pcs_equivalents import find_equivalent
 
-    return display_of(build_parser().parse_args(options), form)
+        equivalent = find_equivalent(["status", *words])
+        session.warn_of_ignored(
+            ignored, f"did you mean `{equivalent}`?" if equivalent else "to filter, use --node or --resource"
+        )
+    given.inactive |= options == ignored
+    if given.sections and form == "json":
+        raise _unknown_option("--include and --exclude are not supported for json")
+    return given, "xml" if given.as_xml else form
 
 
 def build_parser() -> argparse.ArgumentParser:
     """Return the parser for the options that `status` shares with `monitor --once` and crm_mon."""
+    from hashell.status.crm_mon.filters import add_filter_options
     from hashell.status.crm_mon.options import add_options
 
     parser = _Options(add_help=False, prog="status")
     add_options(parser.add_argument)
+    add_filter_options(parser.add_value)
+    parser.add_argument("-X", "--as-xml", action="store_true", help="print XML in the legacy format of Pacemaker 1")
+    without_effect = ("-1", "--one-shot", "-j", "--pending", "-V", "--verbose", "-Q", "--quiet")
+    parser.add_argument(*without_effect, action="store_true", help=argparse.SUPPRESS)
     return parser
 
 
 class _Options(argparse.ArgumentParser):
+    def add_value(self, *names: str, text: str, **more: Any) -> None:
+        self.add_argument(*names, help=text, **more)
+
     def error(self, message: str) -> NoReturn:
         raise _unknown_option(message)
 
 
 def _unknown_option(problem: str) -> HashellError:
-    usage = f"status [{'|'.join((*_OPTIONS, *_FORMS))}]"
+    usage = f"status [{'|'.join((*STATUS_KEYWORDS, *STATUS_FORMS))}]"
     return HashellError(WrongArguments(command="status", problem=problem, usage=usage))
 
 
 def verify(session: Session, words: list[str]) -> ExitCode:
     """Check the cluster's configuration and, with `scores`, print the placement scores."""
-    refused, found = session.workspace.findings(everything=True)
-    session.tell(*refused, *found)
-    session.drop_workspace()
-    if words == ["scores"]:
-        from hashell.status.simulation.plan import score_lines
+    from hashell.shell.commands.configure import working_copy
 
-        for line in score_lines(session.run(session.cluster().cib())):
-            session.out(line)
-    bad = [d for d in (*refused, *found) if d.severity is Severity.ERROR]
-    return ExitCode.CONFIG if bad else ExitCode.OK
+    code = working_copy.verify(session, [])
+    session.drop_workspace()
+    if words:
+        from hashell.shell.commands.resource.control import scores
+
+        scores(session, [])
+    return code
 
 
 def why(session: Session, words: list[str]) -> None:

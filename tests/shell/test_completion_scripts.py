@@ -10,7 +10,9 @@ import pytest
 from hashell.authoring.wizards import load_wizard, wizard_names
 from tests.support.hashellcommand import Hashell
 
-VALUES = {"ip": "192.0.2.7", "device": "/dev/sdb1", "directory": "/srv/x y", "clients": "192.0.2.0/24",
+VALUES = {
+    "controllers": "node1=192.0.2.201,node2=192.0.2.202",
+    "username": "lab","ip": "192.0.2.7", "device": "/dev/sdb1", "directory": "/srv/x y", "clients": "192.0.2.0/24",
           "resource": "vip", "devices": "/dev/sdc", "services": "s1,s2", "nodes": "node1 node2", "spare": "node3",
           "hosts": "192.0.2.1 192.0.2.2", "path": "/usr/local/bin/told",
           "email": "me@example.com", "clientspec": "192.0.2.0/24"}  # fmt: skip
@@ -122,3 +124,10 @@ def test_template_is_created_applied_and_deleted(hashell: Hashell, tmp_path: Pat
     assert hashell("configure", "template", "delete", "intra").code == 0 and not path.exists()
     path.write_text("nonsense\n")
     assert "template edit intra" in hashell("configure", "template", "apply", "intra").err
+
+
+def test_update_after_the_template_name_keeps_the_configuration(hashell: Hashell, cib_file: Path) -> None:
+    hashell("configure", "primitive", "kept", "Dummy")
+    hashell("configure", "template", "new", "late", "virtual-ip", "params", "ip=192.0.2.7")
+    shown = hashell("configure", stdin="template apply late update\ncommit\nshow\n").out
+    assert "primitive kept" in shown and "primitive late" in shown

@@ -171,6 +171,8 @@ def edit(session: Session, words: list[str]) -> None:
 
 def apply(session: Session, words: list[str]) -> None:
     """Apply a template to the working copy, without committing: `apply [replace|update] [NAME]`."""
+    if words[1:] in (["replace"], ["update"]) and words[0] not in ("replace", "update"):
+        words = words[::-1]  # crmsh would ignore a late `update`, and replace the whole configuration
     named = words[:1] in (["replace"], ["update"])
     method = words[0] if named else "replace"
     name = _selected_name(session, words[1:] if named else words)

@@ -50,5 +50,11 @@ def resources_of(cib: Element) -> list[Element]:
     return [e for e in cib.iterfind("configuration/resources//*") if e.tag in RESOURCES]
 
 
+def list_services(cib: Element) -> set[str]:
+    """Return the ids of a CIB's primitives and bundles."""
+    sections = cib.iterfind("configuration/resources")
+    return {each.get("id", "") for section in sections for each in section.iter("primitive", "bundle")}
+
+
 def _is_cloned(element: Element | None) -> bool:
     return element is not None and next(element.iterancestors(*_CLONE_TAGS), None) is not None

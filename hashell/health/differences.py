@@ -22,7 +22,9 @@ _SECRET = re.compile(r"(?i)pass|pw|secret|token|auth|cred|key|psk|community|[a-z
 
 def check_differences(context: Context) -> list[Check]:
     """Check that the accounts, agents, units and files of each service are alike on the nodes that may run it."""
-    return compare_hosts(context, context.hosts) if context.has_real_hosts and context.scope.peers else []
+    found = compare_hosts(context, context.hosts) if context.has_real_hosts and context.scope.peers else []
+    is_refuted = any(check.excludes_node for check in context.results)  # a node is known to lack something
+    return [check for check in found if not (is_refuted and check.state is State.OK)]
 
 
 def compare_hosts(

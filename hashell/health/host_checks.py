@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from shlex import quote
+from typing import TYPE_CHECKING
 
 from lxml import etree
 
@@ -13,7 +14,6 @@ from hashell.client.host import Host, last_line
 from hashell.client.ssh import choose_hint_login
 from hashell.deploy.host_setup.clocks import CLOCK_REMEDY, describe_skew
 from hashell.grammar.checks.value_types import is_address
-from hashell.health.context import Context
 from hashell.health.requirements import (
     SKIPPED,
     Requirement,
@@ -25,6 +25,9 @@ from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.problem import abbreviate_names
+
+if TYPE_CHECKING:
+    from hashell.health.context import Context
 
 _PASSED = {
     "agents": "the agents and units are installed",
@@ -78,15 +81,16 @@ def inspect_hosts(context: Context, access: Mapping[str, Host | str], resources:
         try:
             return [*evaluate(host, plans[node]), *(() if host.local or resources else check_clock(host, node))]
         except HashellError as error:
-            return [_report_unchecked(node, error.diagnostics[0].text(), "check that node's load, and try again")]
+            return [report_unchecked(node, error.diagnostics[0].text(), "check that node's load, and try again")]
 
-    found = [_report_unchecked(node, reason) for node, reason in access.items() if isinstance(reason, str)]
+    found = [report_unchecked(node, reason) for node, reason in access.items() if isinstance(reason, str)]
     with ThreadPoolExecutor(max_workers=16) as pool:
         found += [check for checks in pool.map(inspect, plans) for check in checks]
     return found
 
 
-def _report_unchecked(node: str, reason: str, advice: str = "") -> Check:
+def report_unchecked(node: str, reason: str, advice: str = "") -> Check:
+    """Return the result for a node that was not inspected. The default advice repairs the login."""
     if not advice:
         login = choose_hint_login(node)
         as_root = "" if login.user else "run this as root, and "  # only root has a stored user
@@ -98,12 +102,7 @@ def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requ
     if (known := context.working_set.find_node(node)) is not None:
         settings = context.settings if known.is_pacemaker_remote() else host.settings
         requirements = Requirements(context.query, settings, node, known.attrs)
-        for resource in context.cib.iterfind("configuration/resources/*"):
-            if node in context.eligible.get(resource.get("id", ""), ()) and not context.query.is_stopped(resource):
-                yield from requirements.list_for(resource)
-                if context.has_real_hosts and resource.tag != "bundle":
-                    is_movable = len(context.eligible[resource.get("id", "")]) > 1
-                    yield from requirements.list_for_boot(resource, is_movable=is_movable)
+        yield from requirements.list_for_node(context.eligible, at_boot=context.has_real_hosts)
         running = {base_name(view.id) for view in context.board.resources if view.serves and node in view.nodes}
         for primitive in (each for each in context.query.primitives() if each.get("id") in running):
             if context.query.agent(primitive).type == "Filesystem":

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from shlex import quote
@@ -92,6 +92,18 @@ class Requirements:
         self._libvirt_units = [unit for unit in map(unit_name, agents.values()) if unit in libvirt.UNITS]
         self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
+    def list_for_node(self, eligible: Mapping[str, Collection[str]], *, at_boot: bool) -> Iterator[Requirement]:
+        """Yield the tests for each top-level resource that should run, and that `eligible` allows on this node.
+
+        With `at_boot`, they include those of `list_for_boot`.
+        """
+        for resource in self._query.root.iterfind("configuration/resources/*"):
+            nodes = eligible.get(resource.get("id", ""), ())
+            if self._node in nodes and not self._query.is_stopped(resource):
+                yield from self.list_for(resource)
+                if at_boot and resource.tag != "bundle":
+                    yield from self.list_for_boot(resource, is_movable=len(nodes) > 1)
+
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
         """Yield checks that a host has the agents, tools and files needed to run a top-level resource.
 
@@ -148,6 +160,7 @@ class Requirements:
             yield self._require_path(primitive, needed, "-e", f"an EnvironmentFile of {unit}", "false")
             is_known = f'u=$({show("User")}); echo "$u"; test -z "$u" || getent passwd -- "$u" >/dev/null'
             test = f'test "$({show("DynamicUser")})" = yes || {has_own_root} || {{ {is_known}; }}'
+            test = f'test "$({show("LoadState")})" = loaded || exit {SKIPPED}; {test}'  # a missing unit names no user
             yield self._require("files", primitive, test, f"the User of {unit}", "create it there, with the same uid")
         elif agent.klass in ("lsb", "service"):
             test = script if agent.klass == "lsb" else f"{script} || {{ {is_loaded}; }}"

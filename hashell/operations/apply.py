@@ -24,7 +24,13 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.operations.caller import Caller
-from hashell.operations.commit import Commit, announce_risks, require_unchanged, stopped_for_deletion
+from hashell.operations.commit import (
+    Commit,
+    announce_risks,
+    require_unchanged,
+    stopped_for_deletion,
+    warn_of_unfit_hosts,
+)
 from hashell.operations.deletions import build_stopping_cib
 from hashell.operations.errors import with_exit_code
 from hashell.operations.goals import Goal, State
@@ -59,7 +65,7 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
     begun: Plan | None = None  # the plan for which resources have been stopped
     with ExitStack() as stack:
         for _ in range(_ATTEMPTS):
-            proposal = propose(caller, request)
+            proposal = propose(caller, request, checks_hosts=False)
             if begun is not None:
                 _require_remainder(begun, proposal.plan, is_exact=bool(expect))
             authorize(proposal.plan, allow, "" if begun else expect, accept_risks=request.force or bool(expect))
@@ -87,6 +93,7 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
             )
             raise with_exit_code(cause, ExitCode.OLD)
     caller.is_committed = True
+    warn_of_unfit_hosts(caller, proposal.before, proposal.after)
     wait_for_goals(
         caller, baseline, wait, [Goal(name, State.CONFIGURED) for name in proposal.named if request.revision is None]
     )

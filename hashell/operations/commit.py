@@ -2,19 +2,21 @@
 
 It keeps the cluster's data records, announces the change's risks, and stops running resources under their old
 constraints before it deletes them. tests/operations/test_writers.py fails for code that writes the configuration in
-another way.
+another way. Afterwards, `warn_of_unfit_hosts` checks the hosts for the resources that were added.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.authoring.deletion_checks import deleted_resources
+from hashell.authoring.deletion_checks import deleted_resources, list_services
 from hashell.authoring.record_keeping import check_adoptions, check_data, keep_records
 from hashell.client.diagnostics import Warned
+from hashell.client.sources import LiveSource
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import has_secrets
@@ -156,6 +158,29 @@ def announce_risks(context: Context, before: Element, after: Element, *, may_ask
         context.warn_once(*(risk.as_diagnostic() for risk in risks))
 
 
+def warn_of_unfit_hosts(context: Context, before: Element, after: Element) -> None:
+    """Warn if a node lacks something that an added resource needs, or starts it at boot. This can take five seconds.
+
+    Call it after the commit and outside the delivery of secrets, which an interruption would undo. If a preview has
+    called it during the same command, nothing is repeated. It does nothing for users who may not inspect the hosts, or
+    for embedded nodes, whose only host the validation has covered.
+    """
+    source = context.target
+    if not isinstance(source, LiveSource) or source.settings.embedded or context.connection.is_local or os.geteuid():
+        return
+    added = list_services(after) - list_services(before)
+    mark = f"the hosts were checked for {' '.join(sorted(added))}"
+    if not added or mark in context.announced:
+        return
+    context.announced.add(mark)
+    from hashell.health.readiness import describe_findings, inspect_candidates
+
+    try:
+        context.tell(*describe_findings(inspect_candidates(after, source.settings, added)))
+    except HashellError as error:
+        context.tell(Warned(message=f"the hosts were not inspected: {error.diagnostics[0].text()}"))
+
+
 @contextmanager
 def stopped_for_deletion(
     context: Context, names: Sequence[str], seconds: float | None, *, may_undo: bool, read: Element | None = None
@@ -240,6 +265,7 @@ def commit_edit(
     commit = Commit(context, edit, is_explicit=is_explicit)
     before, after = commit.run(must_stop=must_stop, seconds=seconds, takes_back=takes_back)
     context.tell(*fencing_gap_warnings_for_edit(Cib(before), after))
+    warn_of_unfit_hosts(context, before, after.root)
     return after
 
 
@@ -263,11 +289,12 @@ def commit_workspace(
     if not space.begin_commit(force=force, known=known, shown=shown):
         return False
     context.connection.approve_change()
+    results: list[tuple[Element, Cib]] = []
 
     def send() -> None:
         with space.build_edit(replace=replace, shown=shown) as edit:
             commit = Commit(context, edit, overrides=space.overrides, read=space.present())
-            commit.run(may_ask=may_ask, takes_back=takes_back)
+            results.append(commit.run(may_ask=may_ask, takes_back=takes_back))
 
     with context.connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
         if needs_secrets(context, space.config.root):
@@ -276,6 +303,8 @@ def commit_workspace(
         else:
             send()
         space.end_commit(reload=not last)
+    previous, committed = results[-1]
+    warn_of_unfit_hosts(context, previous, committed.root)
     return True
 
 

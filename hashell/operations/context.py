@@ -13,6 +13,7 @@ from hashell.model.diagnostics import Diagnostic
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
+    from hashell.client.sources import Source
     from hashell.grammar.editable_cib import Cib
     from hashell.operations.harm import Risk
     from hashell.status.dashboard.board import Board
@@ -89,6 +90,11 @@ class Context(ABC):
     def checks_risks(self) -> bool:
         """Whether changes are checked for risks to running services, which a CIB file does not have."""
         return not self.is_file
+
+    @property
+    def target(self) -> Source:
+        """The cluster or file for which changes are meant, even if a dry run makes them on a copy."""
+        return self.cluster().source
 
     @property
     def is_file(self) -> bool:

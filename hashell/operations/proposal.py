@@ -36,6 +36,7 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import Edit, edit_copy
 from hashell.operations.caller import Caller, deny
+from hashell.operations.commit import warn_of_unfit_hosts
 from hashell.operations.deletions import (
     build_stopping_cib,
     list_stops_before_deletion,
@@ -81,10 +82,11 @@ class Proposal:
     to_stop: list[str]  #: running resources that must stop before `after` deletes them
 
 
-def propose(caller: Caller, request: TextRequest) -> Proposal:
+def propose(caller: Caller, request: TextRequest, *, checks_hosts: bool = True) -> Proposal:
     """Compute the CIB that applying crm configuration text would produce, without changing the cluster.
 
-    The result also lists the changed objects and the predicted resource actions. Raises HashellError.
+    The result also lists the changed objects and the predicted resource actions. With `checks_hosts`, the plan warns
+    of nodes that are not ready for the added resources. Raises HashellError.
     """
     workspace = Workspace(caller.connection, caller)
     before, is_local = workspace.config.root, caller.connection.is_local
@@ -111,6 +113,8 @@ def propose(caller: Caller, request: TextRequest) -> Proposal:
         is_true(before.get("have-quorum")) and before.find("status/node_state[@join='member']") is not None
     ):
         caller.tell(ReviewRequired(message="this partition has no quorum or no DC, so its view may be out of date"))
+    if checks_hosts:
+        warn_of_unfit_hosts(caller, before, after)
     plan = build_plan([*changes, *secrets.changes], steps, caller.take_messages(), leftovers)
     return Proposal(plan, before, after if changes else before, secrets, named, to_stop)
 

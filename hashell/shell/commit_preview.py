@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import HashellError
-from hashell.operations.commit import announce_risks
+from hashell.operations.commit import announce_risks, warn_of_unfit_hosts
 from hashell.operations.shadows import with_live_status
 from hashell.shell.lease_state import read_expired_node_ids, read_lease_state
 from hashell.shell.session import Session
@@ -46,6 +46,8 @@ def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
     if plan is None or not (plan.disturbed or plan.fencing) or session.workspace.knows(plan):
         return False
     print_plan(session, plan, replace=replace)
+    if session.interactive:  # the user is about to be asked
+        warn_of_unfit_hosts(session, session.workspace.present(), session.workspace.outcome(replace=replace))
     return True
 
 
@@ -63,7 +65,9 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
 def warn_of_risks(session: Session, *, replace: bool = False) -> None:
     """Print the risks that committing the working copy would announce, for a command that only shows the plan."""
     space = session.workspace
-    announce_risks(session, space.present(), space.outcome(replace=replace), may_ask=False)
+    before, after = space.present(), space.outcome(replace=replace)
+    announce_risks(session, before, after, may_ask=False)
+    warn_of_unfit_hosts(session, before, after)
 
 
 def _print_effects(session: Session, plan: Plan, before: _Element, after: _Element) -> None:

@@ -12,7 +12,7 @@ from hashell.atomicfile import write_atomically
 from hashell.authoring.diagnostics import RecordsKept
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, Warned
-from hashell.client.sources import FileSource
+from hashell.client.sources import FileSource, Source
 from hashell.deploy.interrupts import unwind_on_signals
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -68,6 +68,10 @@ class PreviewSession(Session):
     @property
     def checks_risks(self) -> bool:
         return self.is_live
+
+    @property
+    def target(self) -> Source:
+        return self._origin.target if self.is_live else super().target
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         for diagnostic in diagnostics:  # other notes report actions that a dry run does not take

@@ -470,13 +470,40 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
 
 
 def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
-    from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
+    from hashell.status.simulation.fault_tolerance import FaultSimulator, rank, with_bans
     from hashell.status.simulation.resulting_cib import cib_after_transition
     from hashell.status.simulation.tolerance_report import render_fault_tolerance
 
+    unfit, unchecked = _inspect_hosts(options, cib)
+    cib = with_bans(cib, unfit)
     survival = FaultSimulator(cib_after_transition(cib, now), options.survive, now, _read_membership(options))
     ranked = rank(_collect_with_progress(survival.outcomes(), len(survival.losses)))
-    print(render_fault_tolerance(survival, ranked, options.output_as))
+    print(render_fault_tolerance(survival, ranked, options.output_as, unchecked))
+
+
+def _inspect_hosts(options: argparse.Namespace, cib: _Element) -> tuple[list[tuple[str, str]], list[str]]:
+    """Print what the online hosts of a live cluster lack for its resources.
+
+    Return each (resource, node) that a failover cannot use, and the nodes that could not be inspected.
+    """
+    from hashell.client.sources import LiveSource, find_source
+
+    source = None if options.xml_file is not None or options.xml_pipe else options.source or find_source()
+    if not isinstance(source, LiveSource) or source.settings.embedded:
+        return [], []
+    from hashell.authoring.deletion_checks import list_services
+    from hashell.health.readiness import describe_findings, inspect_candidates
+    from hashell.health.results import State
+    from hashell.status.dashboard.board_builder import build_board
+
+    board = build_board(cib)
+    absent = {node.name for node in board.nodes if node.state in ("offline", "UNCLEAN")}
+    checks = [each for each in inspect_candidates(cib, source.settings, list_services(cib)) if each.node not in absent]
+    unfit = [each for each in checks if each.excludes_node and each.node not in board.places(each.resource)]
+    unknown = [each for each in checks if each.state is State.UNKNOWN]
+    for diagnostic in describe_findings([*unfit, *unknown]):
+        _warn(f"{diagnostic}\n")
+    return [(each.resource, each.node) for each in unfit], [each.node for each in unknown]
 
 
 def _read_membership(options: argparse.Namespace) -> RingView | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from hashell.status.dashboard.problem import abbreviate_names
@@ -27,27 +28,36 @@ _TAGS = {
 _SHOWN = 6  # maximum number of names per cell
 
 
-def render_fault_tolerance(survival: FaultSimulator, ranked: list[Outcome], form: str) -> str:
+def render_fault_tolerance(
+    survival: FaultSimulator, ranked: list[Outcome], form: str, unchecked: Sequence[str] = ()
+) -> str:
     """Render the results of the fault tolerance analysis as text, JSON or XML."""
     if form == "json":
         return json.dumps(table_data(survival, ranked), indent=2, ensure_ascii=False)
     if form == "xml":
         return json_to_xml("survival", table_data(survival, ranked), _TAGS)
-    return "\n".join(table_lines(survival, ranked))
+    return "\n".join(table_lines(survival, ranked, unchecked=unchecked))
 
 
-def table_lines(survival: FaultSimulator, ranked: list[Outcome], width: int = 0) -> list[str]:
+def table_lines(
+    survival: FaultSimulator, ranked: list[Outcome], width: int = 0, unchecked: Sequence[str] = ()
+) -> list[str]:
     """Format the results of fault simulations as a table, then summarize the harmless cases and the worst one.
 
-    If the table is wider than a nonzero `width`, the cases are listed vertically instead.
+    If the table is wider than a nonzero `width`, the cases are listed vertically instead. `unchecked` has the nodes
+    whose hosts should have been inspected, but were not.
     """
     harmful = [outcome for outcome in ranked if outcome.harmful()]
     harmless = len(ranked) - len(harmful)
     already = [unit for unit, nodes in survival.places.items() if not nodes and not unit.endswith(PROMOTED)]
-    lines = [_summary(ranked, "nothing else" if already else "nothing")]
+    doubts = survival.list_device_warnings()
+    conditions = ["fencing works"] if doubts else []
+    if unchecked:
+        conditions.append(f"the resources can start on {_names(list(unchecked))}")
+    lines = [_summary(ranked, "nothing else" if already else "nothing", conditions)]
     if already:
         lines.append(f"Not running even without a loss: {_names(already)}")
-    lines += [f"But {doubt}." for doubt in survival.list_device_warnings()]
+    lines += [f"But {doubt}." for doubt in doubts]
     if harmful:
         rows = [("", "case", "down", "moved", "restarted", "fewer instances"), *(_row(outcome) for outcome in harmful)]
         table = _format_columns(rows)
@@ -78,12 +88,14 @@ def _format_vertical(rows: list[tuple[str, ...]]) -> list[str]:
     return lines
 
 
-def _summary(ranked: list[Outcome], nothing: str) -> str:
+def _summary(ranked: list[Outcome], nothing: str, conditions: list[str]) -> str:
     lost = sum(1 for outcome in ranked if outcome.loss.nodes)
     most = max((len(outcome.loss.nodes) for outcome in ranked), default=0)
     down = sum(1 for outcome in ranked if outcome.down)
     nodes = f"losses of up to {most} nodes" if most > 1 else "loss of a node" if lost == 1 else "losses of one node"
     verdict = f"in {down} of them something is down" if down else f"{nothing} is down in any of them"
+    if conditions and not down:
+        verdict += f", provided that {' and '.join(conditions)}"
     failures = len(ranked) - lost
     resources = "failure of a resource" if failures == 1 else "failures of one resource each"
     more = f" and {failures} {resources}" if failures else ""

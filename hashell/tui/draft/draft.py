@@ -342,6 +342,7 @@ class Draft:
         self._connection.end()  # everything done over one connection is rolled back as a single change
         self._connection.purpose = DRAFT_COMMIT_COMMAND
         self.notes.taken()
+        self.notes.announced.clear()
         began = time.time()
         try:
             commit_workspace(self.notes, self._space, force=force, shown=shown)

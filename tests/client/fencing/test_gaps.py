@@ -272,6 +272,7 @@ def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Pa
     assert told.what.startswith("fencing of node1 may fail, as f is not running") and told.remedy == "configure edit f"
     survival = FaultSimulator(root, 1, host_now())
     assert "But fencing of node1 may fail" in "\n".join(table_lines(survival, list(survival.outcomes())))
+    assert "provided that fencing works" in table_lines(survival, list(survival.outcomes()))[0]
     assert table_data(survival, [])["doubts"] == [told.what]
     assert [survival.outcome(Loss(nodes=(name,))).as_json()["doubted"] for name in NODES] == [["node1"], [], []]
 

@@ -26,7 +26,7 @@ from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
-from hashell.operations.commit import Commit, deliver_secrets, needs_secrets
+from hashell.operations.commit import Commit, deliver_secrets, needs_secrets, warn_of_unfit_hosts
 from hashell.operations.shadows import base_path, describe_changes, with_later_changes
 from hashell.shell.command_results import run_and_wait
 from hashell.shell.commit_preview import show_disruption
@@ -241,6 +241,7 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
         deliver_secrets(session, before, after, after, send, force=True)
     else:
         send()
+    warn_of_unfit_hosts(session, before, after)
 
 
 def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow: etree._Element) -> bool:

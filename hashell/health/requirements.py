@@ -160,7 +160,7 @@ class Requirements:
             yield self._require_path(primitive, needed, "-e", f"an EnvironmentFile of {unit}", "false")
             is_known = f'u=$({show("User")}); echo "$u"; test -z "$u" || getent passwd -- "$u" >/dev/null'
             test = f'test "$({show("DynamicUser")})" = yes || {has_own_root} || {{ {is_known}; }}'
-            test = f'test "$({show("LoadState")})" = loaded || exit {SKIPPED}; {test}'  # a missing unit names no user
+            test = f"case $({show('LoadState')}) in not-found|masked) exit {SKIPPED};; esac; {test}"
             yield self._require("files", primitive, test, f"the User of {unit}", "create it there, with the same uid")
         elif agent.klass in ("lsb", "service"):
             test = script if agent.klass == "lsb" else f"{script} || {{ {is_loaded}; }}"

@@ -10,10 +10,13 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from hashell.client.sources import LiveSource
 from hashell.grammar.tokenizer import logical_lines
+from hashell.health import readiness
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
+from hashell.settings import NodeSettings
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
@@ -60,6 +63,22 @@ def test_what_runs_by_now_is_not_moved_unasked(
     typed("commit")
     assert len(asked) == 1 and 'id="off"' not in cib_file.read_text()
     assert "moves 1" in capsys.readouterr().out
+
+
+def test_hosts_are_checked_before_the_question(
+    opened: Callable[[], Type], cib_file: Path, asked: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    checked: list[tuple[set[str], int]] = []
+    monkeypatch.setattr("os.geteuid", lambda: 0)
+    monkeypatch.setattr(Session, "target", LiveSource(NodeSettings()))
+    monkeypatch.setattr(
+        readiness, "inspect_candidates", lambda cib, settings, added: checked.append((added, len(asked))) or []
+    )
+    typed = opened()
+    let_run(cib_file, p="node1")
+    typed("primitive new ocf:pacemaker:Dummy")
+    typed("commit")
+    assert checked == [({"new"}, 0)] and len(asked) == 1
 
 
 def test_the_plan_has_what_others_changed_meanwhile(

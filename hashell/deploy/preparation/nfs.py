@@ -76,10 +76,11 @@ sysctl -p {sysctl}
 systemctl daemon-reload
 """
 _SYSCTL = "/etc/sysctl.d/90-nfs-cluster.conf"
-# Without --force, create-md refuses a disk that has metadata.
+# The test is repeated here, so that no failure of the task's `done` can lead to the erasure of a replica.
 _CREATE_METADATA = """
-wipefs --all {disk}
-drbdadm create-md {resource} </dev/null
+signatures=$(wipefs --no-act --output TYPE {disk})
+case $signatures in *drbd*) exit;; esac
+{erasure}drbdadm create-md {resource} </dev/null
 """
 # Only two new disks skip the initial synchronization. A new disk beside one with data is synchronized from it.
 _SYNCHRONIZE = """
@@ -119,6 +120,10 @@ class NfsDrbd(Preparation):
 
     def _fill(self, template: str, **more: str) -> str:
         return template.format(**{name: shlex.quote(value) for name, value in self.values.items()}, **more)
+
+    @property
+    def _erased(self) -> list[str]:
+        return self.values["erase"].replace(",", " ").split()
 
     @property
     def _path(self) -> str:
@@ -169,7 +174,7 @@ class NfsDrbd(Preparation):
             message = f"{node.name}: {self._path} exists with other settings"
             yield problem(message, "choose another name with resource=, or remove the file", reason="file-exists")
         elif "drbd" not in disk.list_values("signature"):
-            yield from check_unused_disk(node.name, path, disk, self.values["erase"].replace(",", " ").split())
+            yield from check_unused_disk(node.name, path, disk, self._erased)
         elif written is None:
             # erase= does not count, because it stays in the script after the replica has received data.
             message = f"{node.name}: {path} holds a replica of another DRBD resource"
@@ -197,8 +202,8 @@ class NfsDrbd(Preparation):
 
     def list_stages(self) -> list[Stage]:
         resource, disk = self.values["resource"], self.values["disk"]
-        # An unreadable disk must not pass for one without metadata.
-        has_metadata = self._fill('found=$(wipefs --no-act -O TYPE {disk}) || exit 0; echo "$found" | grep -qx drbd')
+        has_metadata = self._fill("wipefs --no-act --output TYPE {disk} | grep -qx drbd")
+        erasure = self._fill("wipefs --all {disk}\n") if disk in self._erased else ""
         # Debian's agent would leave these helpers running, with their databases open on the replicated file system.
         helpers = [f"/etc/systemd/system/{unit}.service.d/cluster.conf" for unit in ("nfsdcld", "fsidd")]
         server: list[Task] = [
@@ -209,7 +214,7 @@ class NfsDrbd(Preparation):
             ),
         ]
         replica = [
-            Command(f"create DRBD's metadata on {disk}", self._fill(_CREATE_METADATA), has_metadata),
+            Command(f"create DRBD's metadata on {disk}", self._fill(_CREATE_METADATA, erasure=erasure), has_metadata),
             Command(
                 f"start {resource}", self._fill("systemctl disable drbd\nmodprobe drbd\ndrbdadm adjust {resource}")
             ),

@@ -47,6 +47,11 @@ def test_own_replica_is_accepted_but_not_another_resource_file():
     assert list_reasons(inspect_pair(replica, file=written.replace(b"7788", b"7789"))) == ["file-exists"]
 
 
+def test_only_a_named_disk_is_wiped():
+    assert "wipefs --all" not in str(list(describe_stages(inspect_pair().list_stages())))
+    assert "wipefs --all" in str(list(describe_stages(inspect_pair(erase=DISK).list_stages())))
+
+
 def test_all_problems_are_listed():
     preparation = inspect_pair("", host="conflict /etc/drbd.d/x.res\nexports /etc/exports", ip="192.0.2.99")
     assert list_reasons(preparation) == ["address-in-use", "id-in-use", "conflicting-arguments", "no-such-file"]

@@ -37,6 +37,12 @@ def test_patch_applies_only_to_the_version_it_was_made_from(run: Run) -> None:
     assert run("crm_attribute -n owner -q")[1] == "beta\n"
 
 
+def test_deleting_an_xpath_attribute_keeps_its_element(run: Run) -> None:
+    before = Path("cib.xml").read_text()
+    assert run("cibadmin --delete --xpath //primitive/@type")[0] != 0
+    assert Path("cib.xml").read_text() == before
+
+
 def test_quotes_in_a_name_stay_text(run: Run) -> None:
     name = shlex.quote("""x' or "1"="1""")
     assert run(f"crm_attribute -n {name}")[0] == 105

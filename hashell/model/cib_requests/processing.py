@@ -6,6 +6,7 @@ the operations themselves are in `edit`. Both the CIB manager and the shell's fi
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 from lxml import etree
@@ -19,6 +20,9 @@ from hashell.model.cib.limits import find_limit_violation, find_size_violation
 from hashell.model.cib.version import COUNTERS, CibVersion, compare_feature_sets, counter
 from hashell.model.cib_requests import xml_operations
 from hashell.model.schema import is_valid, schema_rank, upgrade_target
+
+_LONGEST_CLIENT_NAME = 255
+_ATTRIBUTE_STEP = re.compile(r"(?:@|attribute::)[\w*-]+\s*\Z")
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +82,7 @@ class CibRequest:
     options: CallOption = CallOption.NONE
     data: etree._Element | None = None
     user: str | None = None
-    has_client_name: bool = False
+    client: str | None = None  #: the name with which the client registered
     source: str | None = None  #: node the request came through
     is_update: bool = False  #: cib_update="true": leave the counters alone
     digest: str | None = None
@@ -95,7 +99,7 @@ class CibRequest:
             options=CallOption(counter(element, "cib_callopt") & 0x7FFFFFFF),
             data=inputs[0] if inputs else None,
             user=element.get("cib_user"),
-            has_client_name=element.get("cib_clientname") is not None,
+            client=element.get("cib_clientname", "")[:_LONGEST_CLIENT_NAME] or None,
             source=element.get("src"),
             is_update=element.get("cib_update") == "true",
             digest=element.get("digest"),
@@ -127,7 +131,18 @@ class CibRequest:
         kind = operation_kind(part.op)
         if kind is None or not kind.transaction or command.get("cib_host") is not None:
             return None
-        return replace(part, user=self.user, source=self.source, has_client_name=self.has_client_name)
+        return replace(part, user=self.user, source=self.source, client=self.client)
+
+    @property
+    def targets_attribute(self) -> bool:
+        """Whether the request, or a part of its transaction, deletes or replaces an XPath that ends in an attribute.
+
+        Pacemaker before 3.0.1 and `perform` change the whole element instead, while later releases do not. Such a
+        request must therefore be refused before it is sent to the peers.
+        """
+        if self.op in ("cib_delete", "cib_replace") and self.options & CallOption.XPATH:
+            return _ATTRIBUTE_STEP.search(self.section or "") is not None
+        return any(part.targets_attribute for part in map(self.part, self.commands or ()) if part is not None)
 
     @property
     def has_digest_mismatch(self) -> bool:
@@ -293,11 +308,10 @@ def _stamp(work: etree._Element, request: CibRequest, around: RequestContext) ->
     work.set("cib-last-written", around.now_text)
     if schema_rank(work.get("validate-with")) < schema_rank("pacemaker-1.2"):
         return
-    user = request.user or None
     for name, value in (
         ("update-origin", request.source),
-        ("update-client", user if request.has_client_name else None),
-        ("update-user", user),
+        ("update-client", request.client),
+        ("update-user", request.user or None),
     ):
         if value is not None:
             work.set(name, value)

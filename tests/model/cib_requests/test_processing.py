@@ -43,14 +43,22 @@ def primitive(name: str, inner: str = "") -> str:
 
 
 def test_configuration_change_increments_the_epoch_and_records_its_origin():
-    who = {"user": "joe", "has_client_name": True, "source": "n1"}
+    who = {"user": "joe", "client": "cibadmin", "source": "n1"}
     outcome = run("cib_modify", "resources", '<primitive id="b" type="X"/>', **who)
     assert outcome.rc == 0 and outcome.config_changed and version(outcome) == "0.6.0"
     root = outcome.document
     assert list(root.attrib)[5:] == ["cib-last-written", "update-origin", "update-client", "update-user"]
-    assert (root.get("update-origin"), root.get("update-client")) == ("n1", "joe")
+    assert [root.get(f"update-{name}") for name in ("origin", "client", "user")] == ["n1", "cibadmin", "joe"]
     assert outcome.patch.find("version/target").get("epoch") == "6"
     assert 'name="update-origin"' in compact(outcome.patch)
+
+
+def test_transaction_records_the_shortened_name_of_its_client():
+    part = f'<cib_command cib_op="cib_create" cib_section="resources"><cib_calldata>{primitive("c")}</cib_calldata>'
+    data = f"<cib_calldata><cib_transaction>{part}</cib_command></cib_transaction></cib_calldata>"
+    request = parse(f'<cib_command cib_op="cib_commit_transact" cib_clientname="{"x" * 5000}">{data}</cib_command>')
+    outcome = perform(parse(BASE), CibRequest.of(request), RequestContext())
+    assert outcome.document.get("update-client") == "x" * 255
 
 
 def test_no_mtime_option_omits_the_last_written_time():

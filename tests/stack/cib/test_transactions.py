@@ -14,6 +14,7 @@ PAIR = (
     "</crm_config></cib_calldata></cib_command>"
 )
 BOTH = f"<cib_transaction>{PAIR.format('a')}{PAIR.format('b')}</cib_transaction>"
+XPATH = int(CallOption.XPATH | CallOption.SYNC_CALL)
 
 
 @pytest.fixture
@@ -73,3 +74,26 @@ def test_upgrade_stops_at_the_newest_schema_that_all_nodes_know(net: Network) ->
     assert net["n1"].call(client, "cib_upgrade") == (0, None)
     assert net["n2"].core.document.get("validate-with") == "pacemaker-3.9"
     assert net["n1"].call(client, "cib_upgrade")[0] == Rc.SCHEMA_UNCHANGED
+
+
+@pytest.mark.parametrize("feature_set", ["3.16.1", "3.20.0"])
+@pytest.mark.parametrize("op", ["cib_delete", "cib_replace"])
+@pytest.mark.parametrize("path", ["//nvpair[@id='a']/@value", "//nvpair/@*", "//nvpair/attribute::value "])
+def test_change_of_an_xpath_attribute_is_not_sent_to_peers(net: Network, feature_set: str, op: str, path: str) -> None:
+    node, client = net["n1"], net["n1"].client()
+    node.call(client, "cib_commit_transact", BOTH)
+    node.core.document.set("crm_feature_set", feature_set)
+    net.sent.clear()
+    part = f'<cib_command cib_op="{op}" cib_section="{path}" cib_callopt="1026"/>'
+
+    assert node.call(client, op, '<nvpair id="c" name="c"/>', cib_section=path, options=XPATH)[0] == Rc.EINVAL
+    assert node.call(client, "cib_commit_transact", f"<cib_transaction>{part}</cib_transaction>")[0] == Rc.EINVAL
+    assert not net.sent_besides_pings()
+
+
+@pytest.mark.parametrize("path", ["//nvpair[@id='a']", "//nvpair[@value]", "//nvpair/@value/.."])
+def test_xpath_that_only_mentions_an_attribute_deletes_the_element(net: Network, path: str) -> None:
+    node, client = net["n1"], net["n1"].client()
+    node.call(client, "cib_commit_transact", BOTH)
+    assert node.call(client, "cib_delete", cib_section=path, options=XPATH)[0] == Rc.OK
+    assert net["n3"].core.document.xpath("//nvpair/@id") == ["b"]

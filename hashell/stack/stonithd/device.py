@@ -218,7 +218,7 @@ class Device:
         if requested < 0:
             return 0
         base, largest = self.delays(action, target)
-        return requested + base + (chance % (largest - base) if largest != base else 0)
+        return requested + base + chance % (largest - base + 1)
 
     @property
     def unfences(self) -> bool:

@@ -7,6 +7,7 @@ import pytest
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import FenceResult
 from hashell.stack.stonithd.configuration import FencingConfiguration
+from hashell.stack.stonithd.device import Device
 from hashell.stack.stonithd.device_registry import DeviceSpec
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, metadata, status
 
@@ -27,11 +28,17 @@ def test_base_random_and_requested_delays_add_up() -> None:
     bus = Bus("n1", "n2")
     bus.device("n1", "F", pcmk_delay_base="n2:5;n3:9", pcmk_delay_max="10")
     client = bus.client("n1")
-    for delay, expected in ((0, 5 + 7 % 5), (3, 3 + 5 + 7 % 5), (-1, 0)):
+    for delay, expected in ((0, 5 + 7 % 6), (3, 3 + 5 + 7 % 6), (-1, 0)):
         begun = bus.now
         bus.fence(client, "n2", delay=delay)
         bus.run()
         assert bus.now - begun - 0.5 == pytest.approx(expected, abs=0.1)
+
+
+@pytest.mark.parametrize(("base", "largest", "delays"), [("0", "1", {0, 1}), ("4", "6", {4, 5, 6}), ("3", "0", {3})])
+def test_random_delay_includes_both_limits(base: str, largest: str, delays: set[int]) -> None:
+    device = Device("F", "fence_x", {"pcmk_delay_base": base, "pcmk_delay_max": largest})
+    assert {device.start_delay("reboot", "n2", 0, chance) for chance in range(20)} == delays
 
 
 def test_action_limit_bounds_concurrent_actions_of_a_device() -> None:

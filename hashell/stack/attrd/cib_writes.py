@@ -6,6 +6,7 @@ An attribute is not written again until its previous write has finished.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from lxml import etree
 
@@ -36,6 +37,7 @@ class CibWrites:
         self._sweeps = ""  # the node whose stale values are to be deleted
         self._spared: dict[int, tuple[str, list[str]]] = {}  # node and retained names, by call id of the deletion
         self._cleanups: dict[int, FailureCleanup] = {}  # by call id of the query
+        self.removed: set[str] = set()  #: nodes whose values the writer must erase from the CIB
 
     def connected(self) -> list[Effect]:
         """Handle a new connection to the CIB manager, and stop waiting for replies to earlier attribute writes.
@@ -89,11 +91,25 @@ class CibWrites:
         self._sweeps = host
         if not self._connected or not self._table.complete:
             return []
+        deletion = self._delete_unknown_values(host, self._node_id)
+        self._spared[deletion.call_id] = host, self._table.names_of(host)
+        return [deletion]
+
+    def erase_removed_nodes(self) -> list[Effect]:
+        """Delete the values of removed nodes from the CIB, except for those that have been set again since."""
+        if not self._connected:
+            return []
+        hosts, self.removed = sorted(self.removed), set()
+        return [self._delete_unknown_values(host, host) for host in hosts]  # a remote node's id is its name
+
+    def _delete_unknown_values(self, host: str, node_id: str) -> AskCib:
+        path = leftovers_path(host, node_id, self._table.names_of(host))
+        return self._ask("cib_delete", path, CallOption.MULTIPLE)
+
+    def _ask(self, op: str, xpath: str, options: CallOption = CallOption.NONE) -> AskCib:
+        """Return a request for the matches of an XPath, with the next call id."""
         self._last += 1
-        spared = self._table.names_of(host)
-        self._spared[self._last] = host, spared
-        path, options = leftovers_path(host, self._node_id, spared), CallOption.XPATH | CallOption.MULTIPLE
-        return [AskCib(self._last, "cib_delete", path, None, options)]
+        return AskCib(self._last, op, xpath, None, CallOption.XPATH | options)
 
     def has_sweep_failed(self, number: int, rc: int) -> bool:
         """Return whether this reply is a refusal to delete stale values, which must then be requested again."""
@@ -114,18 +130,18 @@ class CibWrites:
 
     def ask_for_values(self, host: str) -> Effect:
         """Query this node's transient attributes in the CIB."""
-        self._last += 1
-        self._look = self._last
-        return AskCib(self._last, "cib_query", values_path(host, self._node_id), None, CallOption.XPATH)
+        query = self._ask("cib_query", values_path(host, self._node_id))
+        self._look = query.call_id
+        return query
 
     def asked_for_values(self, number: int) -> bool:
         return number == self._look
 
     def begin_cleanup(self, cleanup: FailureCleanup) -> Effect:
         """Query the CIB for the failure attributes that a client is clearing."""
-        self._last += 1
-        self._cleanups[self._last] = cleanup
-        return AskCib(self._last, "cib_query", cleanup.query_path, None, CallOption.XPATH)
+        query = self._ask("cib_query", cleanup.query_path)
+        self._cleanups[query.call_id] = cleanup
+        return query
 
     def finish_cleanup(self, number: int, found: etree._Element | None, ids: Mapping[str, str]) -> list[Effect] | None:
         """Delete the unknown failure attributes in a reply to `begin_cleanup`; return None for unrelated replies."""
@@ -133,17 +149,15 @@ class CibWrites:
             return None
         effects: list[Effect] = []
         for node_id, name, path in cleanup.find_unknown(found, ids) if found is not None else ():
-            self._last += 1
             text = f"deleting attribute {name} of node {node_id} from the CIB: the attribute manager does not know it"
-            deletion = AskCib(self._last, "cib_delete", path, None, CallOption.XPATH, user=cleanup.user)
-            effects += [LogLine("notice", text), deletion]
+            effects += [LogLine("notice", text), replace(self._ask("cib_delete", path), user=cleanup.user)]
         return effects
 
     def _ask_for_remotes(self) -> list[Effect]:
         """Query the CIB for Pacemaker Remote nodes, to identify an unknown node name that has attributes."""
-        self._last += 1
-        self._question = self._last
-        return [AskCib(self._last, "cib_query", REMOTE_NODES_XPATH, None, CallOption.XPATH | CallOption.NO_CHILDREN)]
+        query = self._ask("cib_query", REMOTE_NODES_XPATH, CallOption.NO_CHILDREN)
+        self._question = query.call_id
+        return [query]
 
     def remotes(self, number: int, output: etree._Element | None) -> list[str] | None:
         """Extract the Pacemaker Remote node names from a CIB query reply; return None for unrelated replies."""

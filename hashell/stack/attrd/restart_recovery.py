@@ -37,7 +37,8 @@ def values_path(host: str, node_id: str) -> str:
 
     Until the node first joins a DC, its `<node_state>` comes from the attribute writer and has an id but no name.
     """
-    return f"//node_state[@uname='{host}' or (not(@uname) and @id='{node_id}')]/transient_attributes"
+    name, ident = xpath_literal(host), xpath_literal(node_id)
+    return f"//node_state[@uname={name} or (not(@uname) and @id={ident})]/transient_attributes"
 
 
 def leftovers_path(host: str, node_id: str, names: Iterable[str]) -> str:

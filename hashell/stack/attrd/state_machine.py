@@ -35,6 +35,7 @@ from collections.abc import Callable, Mapping, Sequence
 from lxml import etree
 
 from hashell.model.cib.document import Rc, rc_text
+from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING
@@ -234,6 +235,7 @@ class AttrdCore:
     def peers(self, members: Sequence[tuple[str, str]], now: float) -> list[Effect]:
         """Handle a membership change of the process group, processing departures first."""
         before, self.members = self.members, dict(members)
+        self._writes.removed.difference_update(self.members)
         effects: list[Effect] = []
         for name in before:
             if name not in self.members:
@@ -258,6 +260,15 @@ class AttrdCore:
         if self.writer is None and self.election.state is not ElectionState.IN_PROGRESS:
             effects += self._start_election(now)
         return effects
+
+    def _remove_node(self, sender: str, host: str) -> list[Effect]:
+        """Forget a node's values, and have them erased from the CIB if the sender's controller does not do that."""
+        self._drop_host(host)
+        feature_sets = self.table.get(FEATURE_SET_ATTRIBUTE)
+        feature_set = feature_sets.text(sender) if feature_sets else None
+        if host not in self.members and is_feature_set_at_least(feature_set or "", PURGED_BY_ATTRD):
+            self._writes.removed.add(host)
+        return self._writes.erase_removed_nodes() if self._is_writer() else []
 
     def _drop_host(self, host: str) -> None:
         for attribute in self.table:
@@ -287,7 +298,7 @@ class AttrdCore:
         elif task == "clear-failure":
             effects += self._clear_failure(element, now)
         elif task == "peer-remove":
-            self._drop_host(element.get("attr_host", ""))
+            effects += self._remove_node(sender, element.get("attr_host", ""))
         else:
             effects.append(
                 LogLine("error", f"ignored an attrd message from {sender} with the unknown task {quote_for_log(task)}")
@@ -490,7 +501,7 @@ class AttrdCore:
         return self.writer is None and not is_candidate and not self._should_concede()
 
     def _write_all(self) -> list[Effect]:
-        effects: list[Effect] = []
+        effects = self._writes.erase_removed_nodes() if self._is_writer() else []
         # The feature set goes last, because the DC takes it as proof that all are written.
         for attribute in sorted(self.table, key=lambda attribute: attribute.name == FEATURE_SET_ATTRIBUTE):
             attribute.changed = True

@@ -352,6 +352,46 @@ def test_removing_a_node(net):
     assert all(node.values("a") == {"n1": "1"} for node in net.nodes.values())
 
 
+def remove_remote_node(net: Network, feature_set: str) -> None:
+    """Have n2, which has the given feature set, remove a remote node that has requested its shutdown."""
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, feature_set)
+    net["n2"].set("shutdown", "0")
+    net["n2"].set("shutdown", "1700", attr_host="far", attr_is_remote="1")
+    net["n2"].ask('<x task="peer-remove" attr_host="far"/>')
+
+
+@pytest.mark.parametrize(("feature_set", "left"), [("3.20.5", {"2": "0"}), ("3.20.0", {"2": "0", "far": "1700"})])
+def test_writer_erases_a_removed_node_unless_the_senders_controller_does(net, feature_set, left):
+    remove_remote_node(net, feature_set)
+    net.settle()
+    assert net.written("shutdown") == left
+
+
+def test_value_that_follows_the_removal_of_its_node_stays(net):
+    remove_remote_node(net, "3.20.5")
+    net["n2"].set("a", "1", attr_host="far", attr_is_remote="1")
+    assert (net.written("shutdown"), net.written("a")) == ({"2": "0"}, {"far": "1"})
+
+
+def test_next_writer_erases_a_node_that_was_removed_during_the_election(net):
+    (writer,) = net.writers()
+    assert writer != "n2"
+    remove_remote_node(net, "3.20.5")
+    net["n2"].set("a", "1", attr_host="far", attr_is_remote="1", settle=False)
+    net.leave(writer)
+    assert (net.written("shutdown"), net.written("a")) == ({"2": "0"}, {"far": "1"})
+
+
+def test_removed_node_is_erased_once_the_cib_is_connected_again(net):
+    writer = net[net.writers()[0]]
+    remove_remote_node(net, "3.20.5")
+    writer.core.cib_lost(net.now)
+    net.settle()
+    assert "far" in net.written("shutdown")
+    writer.run(writer.core.cib_connected(net.now))
+    assert net.written("shutdown") == {"2": "0"}
+
+
 def test_bad_requests_are_said_and_harmless(net):
     node = net["n1"]
     node.ask('<x task="sing"/>', 5)

@@ -36,16 +36,25 @@ def prepare(environment: MutableMapping[str, str], pid: int, path: str = SETTING
 def _read_settings(path: str) -> list[tuple[str, str]]:
     try:
         with open(path, encoding="utf-8", errors="surrogateescape") as file:
-            lines = [line.strip() for line in file]
+            assignments = [_unquote(line).partition("=") for line in file]
     except OSError:
         return []
-    found = []
-    for line in lines:
-        name, sign, value = line.partition("=")
-        if sign and name.isidentifier():
-            quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "\"'"
-            found.append((name, value[1:-1] if quoted else value))
-    return found
+    return [(name, value) for name, sign, value in assignments if sign and name.isidentifier()]
+
+
+def _unquote(line: str) -> str:
+    """Remove a line's quotes, escapes and trailing comment as a shell does. Return "" if a quote is not closed."""
+    import shlex
+
+    words = shlex.shlex(line, posix=True)
+    words.whitespace_split = True
+    try:
+        words.commenters = ""  # within a word, `#` starts no comment
+        assignment = next(words, "")
+        words.commenters = "#"
+        return " ".join([assignment, *words])
+    except ValueError:
+        return ""
 
 
 def run_as_init(run: Callable[[], int]) -> int:

@@ -36,6 +36,29 @@ def test_environment_file_is_read_only_in_the_selected_mode(tmp_path, wish, pid,
     assert container_init.prepare({}, 1, str(tmp_path / "none")) is True
 
 
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("3500  # the host's port", "3500"),
+        ('"/log/a b" # quoted', "/log/a b"),
+        (r"/log/a\ b", "/log/a b"),
+        (r'"a \"b\""', 'a "b"'),
+        ("/log/'a b'/c", "/log/a b/c"),
+        ("a#b", "a#b"),
+        ("'#a'", "#a"),
+        ("a b", "a b"),
+        ("", ""),
+        ('"unclosed', None),
+    ],
+)
+def test_values_are_unquoted_as_in_a_shell(tmp_path, text, value):
+    path = tmp_path / "pcmk-init.env"
+    path.write_text(f"\n# don't edit\n  PCMK_x={text}\nPCMK_y=1")
+    environment = {}
+    container_init.prepare(environment, 1, str(path))
+    assert (environment.get("PCMK_x"), environment["PCMK_y"]) == (value, "1")
+
+
 PROGRAM = """
 import os, signal, sys
 from hashell.stack.remoted.container_init import run_as_init

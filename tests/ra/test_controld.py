@@ -77,6 +77,14 @@ def test_start_requires_fencing(node, options, code):
     assert node.run("start", allow_stonith_disabled="true").returncode == OK
 
 
+@pytest.mark.parametrize(
+    ("newer", "older", "code"), [("true", "", OK), ("true", "false", OK), ("false", "true", MISCONFIGURED)]
+)
+def test_allow_fencing_disabled_overrides_the_older_parameter(node, newer, older, code):
+    node.write("stonith-enabled", "false")
+    assert node.run("start", allow_fencing_disabled=newer, allow_stonith_disabled=older).returncode == code
+
+
 def test_unreadable_option_fails_the_start_on_this_node_only(node):
     node.install("crm_attribute", "exit 102")
     assert node.run("start").returncode == ERROR
@@ -86,10 +94,10 @@ def test_unique_clone_is_refused(node):
     assert node.run("start", CRM_meta_globally_unique="true").returncode == MISCONFIGURED
 
 
-@pytest.mark.parametrize("policy", ["stop", "freeze"])
+@pytest.mark.parametrize("policy", ["stop", "freeze", "Freeze"])
 def test_start_warns_unless_the_policy_is_freeze(node, policy):
     node.write("no-quorum-policy", policy)
-    assert ("no-quorum-policy" in node.run("start").stderr) == (policy != "freeze")
+    assert ("no-quorum-policy" in node.run("start").stderr) == (policy == "stop")
 
 
 def test_start_waits_until_the_kernel_has_the_addresses(node):

@@ -111,6 +111,28 @@ async def test_health_agent_sets_its_attribute(node: Node, agent: str, params: d
     assert (await node.run(agent, "validate-all", yellow_limit="many")).rc == 6
 
 
+@pytest.mark.parametrize("agent", ["HealthCPU", "HealthIOWait"])
+async def test_health_agent_without_a_measurement_is_degraded_and_keeps_its_attribute(node: Node, agent: str) -> None:
+    assert (await node.run(agent, "start")).rc == 0
+    node.program("head", "exit 1")
+    assert (await node.run(agent, "monitor")).rc == 190
+    assert not node.told
+
+
+def test_clustermon_tracks_a_crm_mon_that_writes_no_pid_file(tmp_path: Path) -> None:
+    crm_mon, lifeline = tmp_path / "crm_mon", tmp_path / "lifeline"
+    crm_mon.write_text(f"#!/bin/sh\n(while [ -e {lifeline} ]; do sleep 0.2; done) >/dev/null 2>&1 &\n")
+    crm_mon.chmod(0o755)
+    command = ["/bin/sh", str(bundled_agents.ocf_path("pacemaker", "ClusterMon"))]
+    environment = {"PATH": f"{tmp_path}:{os.defpath}", "OCF_RESKEY_pidfile": str(tmp_path / "pid")}
+    lifeline.touch()
+    try:
+        for action, code in (("start", 0), ("monitor", 0), ("stop", 0), ("monitor", 7)):
+            assert subprocess.run([*command, action], env=environment, timeout=30).returncode == code
+    finally:
+        lifeline.unlink()
+
+
 @pytest.mark.parametrize(
     ("said", "colour"),
     [

@@ -176,7 +176,7 @@ def test_exit_codes_and_attributes_match_pacemakers_agents(host: Host, story: st
     assert seen["ours"] == seen["theirs"]
 
 
-def _interface(host: Host, path: str) -> tuple[object, object]:
+def _interface(host: Host, path: str) -> tuple[dict, dict]:
     """Return the parameters with types and defaults, and the actions with their timeouts."""
     text = host.run("env", "OCF_ROOT=/usr/lib/ocf", path, "meta-data", check=True).stdout
     root = etree.fromstring(text.encode())
@@ -198,6 +198,8 @@ def test_metadata_matches_pacemakers_agents(host: Host, agent: str) -> None:
         return {k: plain(v) for k, v in value.items() if (k, v) not in (("required", "0"), ("depth", "0"))}
 
     mine, real = _interface(host, f"{OURS}/{agent}"), _interface(host, f"{THEIRS}/{agent}")
+    if agent == "controld":  # Pacemaker 3.0.2 added this name
+        real[0].setdefault("allow_fencing_disabled", real[0]["allow_stonith_disabled"])
     assert [plain(part) for part in mine] == [plain(part) for part in real]
 
 

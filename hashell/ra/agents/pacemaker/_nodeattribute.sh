@@ -2,7 +2,7 @@
 # Sourced, never run. An agent is running when its state file exists; files of an embedded node lie below HA_VARRUN.
 
 # shellcheck disable=SC2034
-OK=0 ERR=1 ARGS=2 UNIMPLEMENTED=3 PERM=4 INSTALLED=5 CONFIGURED=6 NOT_RUNNING=7
+OK=0 ERR=1 ARGS=2 UNIMPLEMENTED=3 PERM=4 INSTALLED=5 CONFIGURED=6 NOT_RUNNING=7 DEGRADED=190
 run=${HA_VARRUN:-/var/run}
 run=${run%/}
 # Instances of an anonymous clone are one: `ping:0` is `ping`.

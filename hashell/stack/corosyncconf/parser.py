@@ -125,7 +125,7 @@ class _Parser:
                 self.put(prefix + key, path, key, value, line)
 
     def link(self, word: str, section: _Section) -> str:
-        if not word.isdigit() or int(word) > 7:
+        if not word.isdecimal() or int(word) > 7:
             problem = f"interface ring number {word} is bigger than allowed maximum 7"
             self.syntax(section.line, problem, "a linknumber from 0 to 7")
             return "0"

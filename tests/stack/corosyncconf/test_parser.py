@@ -84,6 +84,7 @@ def test_keys_are_typed_as_cmap_has_them() -> None:
         ("totem {\n} x\n", 2, "Extra characters before or after closing bracket '}'"),
         ("totem {\nx: " + "y" * 600 + "\n}\n", 2, "Line too long"),
         ("uidgid {\nname: x\n}\n", 2, "uidgid: Only uid and gid are allowed items"),
+        ("totem {\ninterface {\nlinknumber: ²\n}\n}\n", 2, "interface ring number ² is bigger than allowed maximum 7"),
         ("totem {\ninterface {\nlinknumber: 9\n}\n}\n", 2, "interface ring number 9 is bigger than allowed maximum 7"),
     ],
 )

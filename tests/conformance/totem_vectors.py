@@ -243,7 +243,7 @@ def _knet(vector: dict[str, Any], data: bytes) -> tuple[dict[str, Any], bytes]:
     if isinstance(frame, knetframe.Data):
         seen |= {k: getattr(frame, k) for k in ("compress", "bcast", "frag_num", "frag_seq", "channel")}
         seen |= {"seq_num": frame.seq, "pad1": 0}
-        whole = frame.user_data()
+        whole = knetframe.decompress_payload(frame.compress, frame.data)
         if frame.frag_num == 1:
             key = "decompressed_totem" if frame.compress else "totem"
             seen[key] = describe(packets.decode(whole), whole)

@@ -55,10 +55,7 @@ def query(cib: etree._Element, section: str | None, options: CallOption) -> Resu
 
 
 def _query_xpath(cib: etree._Element, expression: str, options: CallOption) -> Result:
-    try:
-        matches = nodes_matching(cib, expression)
-    except ValueError:
-        return Rc.ENXIO, None
+    matches = matches_of(cib, expression)
     if not matches:
         return Rc.ENXIO, None
     if options & CallOption.XPATH_ADDRESS:

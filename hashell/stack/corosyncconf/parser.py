@@ -165,12 +165,10 @@ class _Parser:
     def convert_value(self, name: str, rule: KeyRule, value: str, line: int) -> CmapValue | None:
         limits = rule.range
         if limits is not None:
-            if not value.removeprefix("-").isascii() or not value.removeprefix("-").isdigit():
-                expected = f"an integer in range ({limits[0]}..{limits[1]})"
-            elif limits[0] <= int(value) <= limits[1]:
+            is_integer = value.isascii() and value.removeprefix("-").isdigit()
+            if is_integer and limits[0] <= int(value) <= limits[1]:
                 return number(rule.type, int(value))
-            else:
-                expected = f"an integer in range ({limits[0]}..{limits[1]})"
+            expected = f"an integer in range ({limits[0]}..{limits[1]})"
             self.errors.append(ConfValue(place=self.place(line), key=name, value=printable(value), expected=expected))
             return None
         if rule.words and value not in rule.words:

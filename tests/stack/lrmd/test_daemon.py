@@ -85,8 +85,6 @@ async def test_resource_is_registered_started_monitored_stopped_and_unregistered
         call = await client.exec(Operation("D", "monitor", 10000, "key"))
         event = await bench.result(call)
         assert (event.result.rc, event.interval_ms, event.transition_key) == (0, 10000, "key")
-        (recurring,) = await client.get_recurring()
-        assert (recurring.resource, recurring.action, recurring.interval_ms) == ("D", "monitor", 10000)
         assert await client.cancel("D", "monitor", 10000)
         assert (await bench.result(call)).result.status == 1
         assert not await client.cancel("D", "monitor", 10000)

@@ -16,7 +16,6 @@ SOCKET = 0
 SHM = 1
 
 REQUEST_HEADER = struct.Struct("=i4xi4x")
-RESPONSE_HEADER = struct.Struct("=i4xi4xi4x")
 CONNECT_REQUEST = struct.Struct("=i4xi4xI4x")
 CONNECT_RESPONSE = struct.Struct("=i4xi4xi4xiIQ4096s4096s4096s")
 UCRED = struct.Struct("=iII")

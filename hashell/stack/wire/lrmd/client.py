@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import errno
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 
 from lxml import etree
 
@@ -21,7 +20,6 @@ from hashell.stack.wire.lrmd.messages import (
     describe_agent,
     exec_request,
     read_agent,
-    read_operation,
     read_result,
     registration,
     write_parameters,
@@ -111,23 +109,13 @@ class ExecutorCalls:
                 raise
         return True
 
-    async def get_recurring(self) -> list[Operation]:
-        """Return the recurring operations of all resources."""
-        return [
-            replace(read_operation(op), resource=rsc.get("lrmd_rsc_id") or "")
-            for rsc in await self._resources()
-            for op in rsc.iterfind("lrmd_rsc_op")
-        ]
-
     async def registered(self) -> dict[str, AgentId]:
         """Return the agents of all registered resources, by resource id."""
-        names = [rsc.get("lrmd_rsc_id") or "" for rsc in await self._resources()]
-        return {name: agent for name in names if (agent := await self.info(name)) is not None}
-
-    async def _resources(self) -> list[etree._Element]:
         request, _ = command("lrmd_get_recurring", 0, "lrmd_rsc")
         request.remove(request[0])
-        return (await self._ask(request, "recurring operations")).findall("lrmd_rsc")
+        reply = await self._ask(request, "recurring operations")
+        names = [rsc.get("lrmd_rsc_id") or "" for rsc in reply.iterfind("lrmd_rsc")]
+        return {name: agent for name in names if (agent := await self.info(name)) is not None}
 
     async def alert(self, ident: str, path: str, env: Mapping[str, str], *, timeout_ms: int = 30000) -> None:
         """Run an alert agent through the executor, which logs the outcome."""

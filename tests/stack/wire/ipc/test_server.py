@@ -25,7 +25,7 @@ def message(ident: int, body: bytes = b"") -> bytes:
 
 
 def answer(ident: int, body: bytes = b"") -> bytes:
-    return qbframe.RESPONSE_HEADER.pack(ident, 24 + len(body), 1) + body
+    return struct.pack("=i4xi4xi4x", ident, 24 + len(body), 1) + body
 
 
 class EchoServer:

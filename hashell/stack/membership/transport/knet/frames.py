@@ -64,10 +64,6 @@ class Data:
             + self.data
         )
 
-    def user_data(self) -> bytes:
-        """Return the decompressed data of an unfragmented packet. Raises KnetError."""
-        return decompress_payload(self.compress, self.data)
-
 
 @dataclass(frozen=True, slots=True)
 class Ping:

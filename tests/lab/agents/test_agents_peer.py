@@ -199,7 +199,7 @@ def test_metadata_matches_pacemakers_agents(host: Host, agent: str) -> None:
 
     mine, real = _interface(host, f"{OURS}/{agent}"), _interface(host, f"{THEIRS}/{agent}")
     if agent == "controld":  # Pacemaker 3.0.2 added this name
-        real[0].setdefault("allow_fencing_disabled", real[0]["allow_stonith_disabled"])
+        real[0]["allow_fencing_disabled"] = {**real[0]["allow_stonith_disabled"], "name": "allow_fencing_disabled"}
     assert [plain(part) for part in mine] == [plain(part) for part in real]
 
 

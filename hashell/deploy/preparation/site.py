@@ -14,7 +14,6 @@ from hashell.deploy import prerequisites
 from hashell.deploy.host_setup import packages
 from hashell.deploy.host_setup.addresses import is_used
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage, Task
-from hashell.deploy.progress_events import ProgressCallback
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic
 
@@ -196,7 +195,7 @@ class Preparation:
         message = f"{node.name} cannot install {' '.join(names)}: {last_line(output.encode())}"
         return problem(message, "on that host, check the sources with `apt-get update`", reason="installation-failed")
 
-    def plan(self, progress: ProgressCallback) -> list[Stage]:
+    def plan(self) -> list[Stage]:
         """Return all tasks, beginning with the installation of the packages."""
         names = [name for name in self.list_packages() if name != TOOLS]
         script = _INSTALL.format(packages=shlex.join(names))
@@ -204,7 +203,7 @@ class Preparation:
         if TOOLS in self.list_packages():  # first, or apt would satisfy the agents' dependencies with Pacemaker
             tools = Call(
                 f"install {TOOLS}",
-                lambda host: packages.install_package(progress, [host], TOOLS),
+                lambda host: packages.install_package(lambda event: None, [host], TOOLS),
                 lambda host: _has_packages(host, [TOOLS]),
             )
             install.insert(0, tools)

@@ -104,7 +104,7 @@ class Job:
         if self.is_configured:
             yield f"{self.name} is configured already, so there is nothing to do"
             return
-        yield from describe_stages(self.preparation.plan(lambda event: None))
+        yield from describe_stages(self.preparation.plan())
         if self.command:
             yield f"cluster: hashell {shlex.join(self.command)}"
         else:
@@ -165,7 +165,7 @@ def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, st
         session.out("\n".join(job.describe()))
         session.confirm("Prepare the hosts and commit this")
     session.end_line()  # the preparation can take hours
-    run_stages(session.tell, job.preparation.site.hosts, job.preparation.plan(session.tell))
+    run_stages(session.tell, job.preparation.site.hosts, job.preparation.plan())
     if not job.command:
         try:
             space = session.workspace
@@ -191,6 +191,9 @@ def _wait_for_service(session: Session, job: Job) -> ExitCode:
         return code
     if job.preparation.has_replicas:
         session.tell(*_wait_until_healthy(session))
+    board = session.board()
+    places = (f"{name} on {' '.join(sorted(board.places(name))) or 'no node'}" for name in job.primitives)
+    session.note(f"{job.name}: running {', '.join(places)}")
     return ExitCode.OK
 
 

@@ -9,6 +9,7 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 from tests.support.prerequisites import describe_missing
+from tests.vm.bare_pair import BarePair
 from tests.vm.cluster import Cluster
 from tests.vm.guests import Guests
 from tests.vm.images import ensure_image, export_source
@@ -53,10 +54,17 @@ class ClusterCache:
         self.cluster.create(token_ms)
         return self.cluster
 
-    def create_lab(self, packages: Sequence[str], domain: str = "") -> tuple[Lab, Path]:
+    def create_bare_pair(self) -> BarePair:
+        """Return two booted hosts without a cluster, of which the first has hashell."""
+        lab, logs = self.create_lab(BarePair.OFFERED, DOMAIN, bare=True)
+        self.cluster = self._cleanup.enter_context(closing(BarePair(lab, logs)))
+        self.cluster.boot()
+        return self.cluster
+
+    def create_lab(self, packages: Sequence[str], domain: str = "", *, bare: bool = False) -> tuple[Lab, Path]:
         """Return a new lab without guests, whose image has these Debian packages, and a directory for its logs."""
         self.close()
-        image = ensure_image(self._home, self._source, packages)
+        image = ensure_image(self._home, self._source, packages, bare=bare)
         lab = self._cleanup.enter_context(open_lab(self._home, image, domain))
         return lab, Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="vmlab-logs-")))
 

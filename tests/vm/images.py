@@ -12,6 +12,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from tests.vm.lab import REPO, Lab
+from tools.packages import contents, repository
 
 _PACKAGED = ("hashell", "packaging", "completions", "pyproject.toml", "CHANGELOG.md", "COPYING", "constraints.txt")
 #: The build needs these for hashell-doc, which the guests do not install.
@@ -35,6 +36,18 @@ _INSTALL_PEER = """
 apt-get update -q
 apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io /lab/hashell_*.deb "$@"
 systemctl disable corosync pacemaker
+"""
+# The guests have no network, so they get an archive of the packages that are not installed.
+_DOWNLOAD = """
+apt-get update -q
+apt-get purge -y --autoremove resource-agents drbd-utils gfs2-utils
+apt-get install -y --no-install-recommends sudo nfs-common
+mkdir -p /lab/downloads/partial /root/packages
+cp /lab/hashell_*.deb /lab/hashelld_*.deb /lab/hashell-tools_*.deb /root/packages
+apt-get install -y --no-install-recommends --download-only -o Dir::Cache::archives=/lab/downloads /root/packages/* "$@"
+rm -rf /etc/apt/sources.list.d/* /var/lib/apt/lists/* /usr/sbin/policy-rc.d
+echo 'deb [trusted=yes] file:/srv/debian trixie main' >/etc/apt/sources.list
+systemctl unmask systemd-modules-load.service
 """
 
 
@@ -62,10 +75,11 @@ def hash_files(root: Path, names: Iterable[str]) -> str:
     return digest.hexdigest()
 
 
-def ensure_image(home: Path, source: Path, packages: Sequence[str]) -> Path:
+def ensure_image(home: Path, source: Path, packages: Sequence[str], *, bare: bool = False) -> Path:
     """Return an image with hashell built from `source` and further Debian `packages`, building it if necessary.
 
-    If the packages include Pacemaker, the image has only hashell's shell.
+    If the packages include Pacemaker, the image has only hashell's shell. A `bare` image has nothing installed:
+    apt can install the packages, and hashell's are files in /root/packages.
     """
     cache = home / "images"
     cache.mkdir(parents=True, exist_ok=True)
@@ -73,16 +87,16 @@ def ensure_image(home: Path, source: Path, packages: Sequence[str]) -> Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         base = Path(Lab(home, home).call("image").strip())
         inputs = [hash_files(base, [".ready"]), hash_files(REPO, _BUILDERS), hash_files(source, _PACKAGED), *packages]
-        image = cache / hashlib.sha256(" ".join(inputs).encode()).hexdigest()[:16]
+        image = cache / hashlib.sha256(f"{inputs} {bare}".encode()).hexdigest()[:16]
         if not (image / "root.img").exists():  # It is renamed into place as the last step of a build.
-            _build_image(base, source, packages, image)
+            _build_image(base, source, packages, image, bare=bare)
         image.touch()
         for old in sorted(cache.iterdir(), key=lambda path: path.stat().st_mtime)[:-_CACHED_IMAGES]:
             shutil.rmtree(old)
     return image
 
 
-def _build_image(base: Path, source: Path, packages: Sequence[str], image: Path) -> None:
+def _build_image(base: Path, source: Path, packages: Sequence[str], image: Path, *, bare: bool) -> None:
     shutil.rmtree(image, ignore_errors=True)
     image.mkdir()
     subprocess.run(["cp", "-a", "--reflink=auto", base, image / "root"], check=True)
@@ -90,7 +104,14 @@ def _build_image(base: Path, source: Path, packages: Sequence[str], image: Path)
         build = [sys.executable, "-m", "tools.packages", "--for", "debian13", "--source", source, "--to", debs]
         subprocess.run(build, cwd=REPO, check=True)
         lab = Lab(Path(debs), image)
-        lab.call("edit", "sh", "-ec", _INSTALL_PEER if "pacemaker" in packages else _INSTALL, "install", *packages)
+        if bare:
+            lab.call("edit", "sh", "-ec", _DOWNLOAD, "download", *packages)
+            files = sorted(Path(debs).glob("downloads/*.deb"))
+            repository.build(image / "root/srv/debian", {contents.releases(REPO)["debian13"]: files})
+            index = image / "root/srv/debian/dists/trixie/Release"
+            index.write_text(index.read_text().replace("Origin: hashell", "Origin: Debian"))
+        else:
+            lab.call("edit", "sh", "-ec", _INSTALL_PEER if "pacemaker" in packages else _INSTALL, "install", *packages)
         lab.call("disk")
     # Otherwise the write-back of the image would stall the first fsync in the guests.
     subprocess.run(["sync", "--file-system", image], check=True)

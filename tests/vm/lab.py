@@ -10,13 +10,14 @@ import signal
 import socket
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
+T = TypeVar("T")
 REPO = Path(__file__).resolve().parents[2]
 VMLAB = REPO / "tools/vmlab/vmlab"
 #: The cluster network is the one in the examples, so that they can be loaded unchanged.
@@ -69,16 +70,20 @@ class Lab:
 
     def connect(self, address: str, port: int, timeout: float = _SOCKET_TIMEOUT) -> socket.socket:
         """Open a TCP connection to an address in the lab."""
+        return self.run_inside(lambda: socket.create_connection((address, port), timeout))
 
-        def connect_in_namespace() -> socket.socket:
+    def run_inside(self, function: Callable[[], T]) -> T:
+        """Call a function in the lab's network namespace."""
+
+        def call_in_namespace() -> T:
             with self._namespace.open() as namespace:
                 if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
                     raise RuntimeError(f"cannot enter {self._namespace}: {os.strerror(ctypes.get_errno())}")
-            return socket.create_connection((address, port), timeout)
+            return function()
 
-        # setns() moves only the calling thread, and the socket stays in the namespace after that thread has ended.
+        # setns() moves only the calling thread, and a socket stays in the namespace after that thread has ended.
         with ThreadPoolExecutor(1) as pool:
-            return pool.submit(connect_in_namespace).result()
+            return pool.submit(call_in_namespace).result()
 
     def measure_clock_offset(self, guest: int) -> float:
         """Return the seconds to add to a guest's wall-clock time to get the host's `time.monotonic()`.

@@ -77,7 +77,7 @@ systemctl enable --no-reload corosync pacemaker
 systemctl start pacemaker
 """
 # A fenced node stays off, so that its return is a step of its own.
-_FENCING = """
+FENCING = """
 primitive power stonith:fence_vmlab params pcmk_host_list=node1,node2 pcmk_reboot_action=off
 property stonith-enabled=true
 """
@@ -88,7 +88,7 @@ def find_peer(node: str) -> str:
     return next(other for other in NODES if other != node)
 
 
-def _run_concurrently(function: Callable[[str], object], nodes: Iterable[str]) -> None:
+def run_concurrently(function: Callable[[str], object], nodes: Iterable[str]) -> None:
     with ThreadPoolExecutor() as pool:
         list(pool.map(function, nodes))
 
@@ -107,19 +107,23 @@ class Pair(Guests):
         super().__init__(lab, guests, logs)
         self.workload = workload
 
-    def create(self, token_ms: int) -> None:
-        """Boot new guests, set up the cluster and start the workload."""
+    def boot(self) -> None:
+        """Boot new guests, and give them the names, addresses and devices of the examples."""
         self.power_on(*self.guests)
         server = Path(fileserver.__file__).read_text()
-        _run_concurrently(lambda node: self.run(f"guest={self.guests[node]}{_CUSTOMIZE}", node, server), self.guests)
-        _run_concurrently(partial(self.run, f"{self._set_up_cluster(token_ms)}{self.workload.prepare}\nsync"), NODES)
+        run_concurrently(lambda node: self.run(f"guest={self.guests[node]}{_CUSTOMIZE}", node, server), self.guests)
+
+    def create(self, token_ms: int) -> None:
+        """Boot new guests, set up the cluster and start the workload."""
+        self.boot()
+        run_concurrently(partial(self.run, f"{self._set_up_cluster(token_ms)}{self.workload.prepare}\nsync"), NODES)
         self.run(self.workload.format)
         self.wait_until_idle()
         for node, script in self.THIRD_VOTE:
             self.run(script, node)
-        _run_concurrently(partial(self.run, "sync"), self.guests)
+        run_concurrently(partial(self.run, "sync"), self.guests)
         example = (REPO / f"examples/{self.workload.example}.crm").read_text()
-        self.run("hashell configure load update -", stdin=_FENCING + self.workload.additions + example)
+        self.run("hashell configure load update -", stdin=FENCING + self.workload.additions + example)
         self.wait_until_redundant()
         if self.workload.mount:
             self.run(self.workload.mount, CLIENT)
@@ -158,7 +162,7 @@ class Pair(Guests):
 
     def power_off(self, *nodes: str) -> None:
         """Cut the power of guests at the same time."""
-        _run_concurrently(partial(self.inject, "kill"), nodes)
+        run_concurrently(partial(self.inject, "kill"), nodes)
 
     def succeeds(self, command: str, node: str) -> bool:
         """Return whether a shell command exits with 0 on a node."""

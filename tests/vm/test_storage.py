@@ -40,7 +40,12 @@ CASES = {
 @pytest.mark.parametrize("case", CASES)
 def test_recipe_survives_faults(clusters, record_property, case):
     workload, faults = CASES[case]
-    pair = clusters.create_pair(workload)
+    if workload is NFS:
+        pair = clusters.create_bare_pair()
+        pair.build_site()
+        pair.hand_over_to_trial()
+    else:
+        pair = clusters.create_pair(workload)
     alarms = pair.find_health_alarms("node1")
     locks = LockContest(pair) if workload is NFS else None
     with open_trial(pair) as trial:

@@ -85,8 +85,8 @@ def survey_new_cluster(progress: ProgressCallback, options: Options) -> Survey:
     hosts = _name_hosts(reached, problems)
     links = _choose_links(own, hosts, problems, ipv6=options.ipv6)
     confs = _read_confs(hosts, problems)
-    if unfinished is not None and str(unfinished) not in map(str, confs.values()):
-        unfinished = None  # it was rolled back on all hosts
+    if unfinished is not None and not _can_continue(unfinished, hosts, confs):
+        unfinished = None
     is_created = is_created and unfinished is None
     warnings: list[Diagnostic] = []
     if not is_created:
@@ -208,6 +208,16 @@ def _read_confs(hosts: Mapping[str, Host], problems: list[Diagnostic]) -> dict[s
             if (conf := conf_updates.read_cluster_conf(host)) is not None:
                 confs[name] = conf
     return confs
+
+
+def _can_continue(unfinished: CorosyncText, hosts: Mapping[str, Host], confs: Mapping[str, CorosyncText]) -> bool:
+    """Return whether the hosts are in a state that an interrupted `cluster init` leaves.
+
+    This host starts last. If it has run, a host without the file was reinstalled since, and needs `cluster replace`.
+    """
+    written = [host for name, host in hosts.items() if str(confs.get(name)) == str(unfinished)]
+    has_run = any(host.local and (host.settings.cib_dir / "cib.xml").exists() for host in written)
+    return len(written) == len(hosts) if has_run else bool(written)
 
 
 def _check_membership(

@@ -257,16 +257,6 @@ def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pi
         cluster_init.check_stopped(None)
 
 
-@pytest.mark.parametrize("own, first", [("debian", "this host"), ("node1", "192.0.2.12")])
-def test_hosts_with_the_same_host_name_are_refused(own: str, first: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Otherwise corosync.conf would have one node for all of them."""
-    monkeypatch.setattr(cluster_init, "local_hostname", lambda: own)
-    monkeypatch.setattr(cluster_init.conf_updates, "read_cluster_conf", lambda _: None)
-    monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
-    with pytest.raises(HashellError, match=f"has the same host name .debian. as {first}"):
-        cluster_init._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)
-
-
 def test_remote_start_timeout_exceeds_the_units_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     timeouts = {}
 

@@ -35,7 +35,7 @@ _CODENAME = '. /etc/os-release && echo "$VERSION_CODENAME"'
 _STATUS = "dpkg-query -W -f '${{db:Status-Status}}' {} 2>/dev/null"
 # Prints what a binary package depends on, or nothing on a host without apt.
 _PLATFORM = 'command -v apt-get >/dev/null && . /etc/os-release && echo "$ID $VERSION_ID $(dpkg --print-architecture)"'
-# Prints the installed package $1 as a package file. The files that dpkg was told to omit, such as manuals, are left out.
+# Prints the installed package $1 as a package file, without the files that dpkg was told to omit, such as manuals.
 _REPACK = r"""
 set -e
 umask 022

@@ -13,6 +13,7 @@ import pytest
 from hashell.client.host import Host
 from hashell.deploy.host_setup import packages
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 
 
@@ -24,6 +25,8 @@ class Machine(Host):
     programs: tuple[str, ...] = ()
     debian: str = "bookworm"
     indexed: str = ""  #: what apt says of our repository
+    platform: str = "debian 13 amd64"
+    installed: tuple[str, ...] = ()
     refuses: bool = False
     commands: list[str] = field(default_factory=list)
     sent: list[bytes] = field(default_factory=list)
@@ -33,7 +36,14 @@ class Machine(Host):
         self.commands.append(command)
         self.sent.extend([data] if data else [])
         said, code = "", 0
-        if command.startswith("command -v"):
+        if "--print-architecture" in command:
+            said = self.platform
+        elif command.startswith("dpkg-query"):
+            state = f"installed {VERSION}-1" if "${Version}" in command else "installed"
+            said = state if set(command.split()) & set(self.installed) else ""
+        elif "dpkg-deb" in command:
+            said = f"rebuilt {command.split()[-1]}"
+        elif command.startswith("command -v"):
             code = int(command.split()[2] not in self.programs)
         elif "indextargets" in command:
             said = self.indexed
@@ -70,7 +80,7 @@ def test_host_without_hashell_gets_the_repository_for_its_debian_release(here: p
     assert lacks.files == {Path("/etc/apt/sources.list.d/hashell.list"): entry, here.key: "a key\n"}
     with tarfile.open(fileobj=io.BytesIO(lacks.sent[0])) as packed:
         assert packed.getnames() == [".", "./Release"]
-    assert "hashell='" in lacks.commands[-1] and "hashelld='" in lacks.commands[-1]
+    assert f"hashell={VERSION}-" in lacks.commands[-1] and f"hashelld={VERSION}-" in lacks.commands[-1]
 
 
 def test_only_hashells_stanza_is_copied_from_a_sources_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,6 +108,36 @@ def test_install_fails_if_hashell_came_from_no_repository(monkeypatch: pytest.Mo
         packages.install_missing(lambda _: None, [Machine("node3")], "hashelld")
 
 
+@pytest.fixture
+def _from_files(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This host has hashell and hashelld from package files, and no repository."""
+    monkeypatch.setattr(packages, "this_host", lambda: Machine("node1", installed=("hashell", "hashelld")))
+
+
+@pytest.mark.usefixtures("_from_files")
+def test_without_a_repository_a_host_gets_the_rebuilt_packages_that_it_lacks() -> None:
+    lacks = Machine("node2", installed=("hashell",))
+    packages.install_package(lambda _: None, [lacks], "hashelld")
+    assert "rebuilt hashelld" in lacks.files.values()
+    assert "hashelld.deb" in lacks.commands[-1] and "hashell.deb" not in lacks.commands[-1]
+
+
+@pytest.mark.usefixtures("_from_files")
+@pytest.mark.parametrize("platform", ["debian 12 amd64", "debian 13 arm64", "ubuntu 24.04 amd64", ""])
+def test_rebuilt_packages_are_installed_nowhere_if_one_host_has_another_system(platform: str) -> None:
+    hosts = [Machine("node2"), Machine("node3", platform=platform)]
+    with pytest.raises(HashellError, match="node3: cannot install hashelld"):
+        packages.install_missing(lambda _: None, hosts, "hashelld")
+    assert not hosts[0].files and not hosts[1].files
+
+
+@pytest.mark.usefixtures("_from_files")
+def test_without_a_repository_only_installed_packages_can_be_supplied() -> None:
+    problem = packages.find_package_problem("hashell-tools")
+    assert problem is not None and "apt-get install ./hashell-tools_" in problem.remedy()
+    assert packages.find_package_problem("hashelld") is None
+
+
 @pytest.mark.usefixtures("here")
 def test_local_host_installs_the_daemons_from_its_own_repository(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -106,7 +146,7 @@ def test_local_host_installs_the_daemons_from_its_own_repository(
     monkeypatch.setattr("sys.executable", str(tmp_path / "python3"))
     own = Machine("node1", local=True)
     packages.install_missing(lambda _: None, [own], "hashelld")
-    assert "hashelld='" in own.commands[-1] and not own.files and not own.sent
+    assert f"hashelld={VERSION}-" in own.commands[-1] and not own.files and not own.sent
     (tmp_path / "hashelld").touch()
     own.commands.clear()
     packages.install_missing(lambda _: None, [own], "hashelld")

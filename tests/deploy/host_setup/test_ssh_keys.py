@@ -60,6 +60,34 @@ def test_copying_a_key_is_advised_only_for_a_denied_login(
     assert ("ssh-copy-id" in error.value.diagnostics[0].remedy()) == needs_key
 
 
+@pytest.mark.parametrize(
+    ("works", "tried", "user"),
+    [
+        ("key of root", ["key of root"], ""),
+        ("key of admin", ["key of root", "key of admin"], "admin"),
+        ("admin@node2", ["key of root", "key of admin", "admin@node2"], "admin"),
+        ("node2", ["key of root", "key of admin", "admin@node2", "node2"], ""),
+    ],
+)
+def test_roots_password_is_asked_after_the_callers(
+    monkeypatch: pytest.MonkeyPatch, works: str, tried: list[str], user: str
+) -> None:
+    attempts = []
+
+    def attempt(login: str) -> CompletedProcess[bytes]:
+        attempts.append(login)
+        return CompletedProcess("ssh", 0 if login == works else 255, b"", b"Permission denied")
+
+    monkeypatch.setattr("hashell.client.ssh.read_users", SshUsers)
+    monkeypatch.setattr(ssh_keys, "find_sudo_caller", lambda: "admin")
+    monkeypatch.setattr(ssh_keys, "_sync_keys", lambda *_: (["ssh-ed25519 AAAA root"], []))
+    monkeypatch.setattr(ssh_keys, "ensure_local_key", lambda _: None)
+    monkeypatch.setattr(ssh_keys, "_try_login", lambda host: attempt(f"key of {host.user or 'root'}"))
+    monkeypatch.setattr(subprocess, "run", lambda words, **_: attempt(words[words.index("--") + 1]))
+    assert ssh_keys.reach(lambda _: None, Host("node2", NodeSettings()), terminal=True).user == user
+    assert attempts == tried
+
+
 @pytest.mark.skipif(not shutil.which("ssh-keygen"), reason="needs ssh-keygen")
 def test_private_key_without_a_public_key_file_is_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     key, public, getent = tmp_path / ".ssh/id_ed25519", tmp_path / ".ssh/id_ed25519.pub", tmp_path / "getent"

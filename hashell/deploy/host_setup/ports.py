@@ -12,7 +12,7 @@ from hashell.client.host import Host, map_hosts
 from hashell.model.diagnostics import Diagnostic, HashellError
 
 _READY = b"hashell-listening\n"
-# Prints the senders' names until its input is closed.
+# Prints the senders' names until its input is closed. Other traffic cannot delay its exit for long.
 _LISTEN = r"""
 my ($protocol, $port, $address) = @ARGV;
 alarm 120;
@@ -27,6 +27,7 @@ while (my @ready = $inputs->can_read($inputs->exists(\*STDIN) ? undef : 0.2)) {
         elsif (sysread $input, my $name, 300) { print "$name\n" }
         else { $inputs->remove($input) }
     }
+    last if !$inputs->exists(\*STDIN) and ($end ||= time + 2) <= time;
 }
 print "hashell-finished\n";
 """

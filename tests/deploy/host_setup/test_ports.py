@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import socket
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -34,3 +36,20 @@ def test_only_the_blocked_direction_is_reported_unless_its_port_is_in_use(protoc
         assert not check_port(make_hosts(), NODES, protocol, port)
     (problem,) = check_port(make_hosts(), NODES, protocol, port)
     assert problem.text().startswith("node3 ") and problem.text().endswith(f"{port} from node2")
+
+
+def test_traffic_of_a_running_node_does_not_keep_a_listener_alive() -> None:
+    finished = threading.Event()
+    with socket.socket(type=socket.SOCK_DGRAM) as node, ThreadPoolExecutor() as pool:
+        node.bind((NODES["node3"], 0))
+        port = node.getsockname()[1]
+
+        def ping() -> None:
+            while not finished.wait(0.02):
+                node.sendto(b"\xff\x00", (NODES["node1"], port))
+
+        pool.submit(ping)
+        try:
+            assert not pool.submit(check_port, make_hosts(), NODES, "udp", port).result(timeout=60)
+        finally:
+            finished.set()

@@ -139,7 +139,7 @@ def test_further_package_is_supplied_once_this_host_has_it() -> None:
         "from hashell.client.host import parse_ssh_host; from hashell.deploy.host_setup import packages; "
         "packages.install_package(print, [parse_ssh_host('node2')], 'hashell-tools')"
     )
-    install = f"sudo env PYTHONPATH=/usr/lib/hashell python3 -c {shlex.quote(program)}"
+    install = f"sudo /usr/lib/hashell/bin/python3 -c {shlex.quote(program)}"
     shutil.copy(next(packaged.repository("").glob("pool/*/hashell-tools_*.deb")), ONE.place("/home/admin"))
     refusal = ONE.run("sh", "-c", install).stderr
     remedy = re.search(r"apt-get install \S+\.deb", refusal)

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, local_hostname, parse_ssh_host, read_local_conf, this_host
@@ -34,8 +33,8 @@ from hashell.deploy.sbd.host_operations import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
 from hashell.deploy.setup_options import Options
 from hashell.deploy.setup_plan import Plan, Step, note_step
-from hashell.lightclass import replace
-from hashell.model.diagnostics import HashellError
+from hashell.lightclass import dataclass, replace
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.decoding import encode_text
 from hashell.settings import NodeSettings
@@ -47,8 +46,26 @@ from hashell.stack.limited_reads import read_text
 from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
 from hashell.stack.supervisor.startup_checks import running_pid
 
-if TYPE_CHECKING:
-    from hashell.deploy.prerequisites import Survey
+
+@dataclass(frozen=True)
+class Survey:
+    """The hosts of a new cluster that were reached, by node name, and what they lack."""
+
+    nodes: Mapping[str, Host]  #: the full nodes, this host first
+    voters: Mapping[str, Host]
+    addresses: Mapping[str, str]  #: on link 0
+    problems: Sequence[Diagnostic]  #: what makes `cluster init` fail
+    warnings: Sequence[Diagnostic]
+    is_complete: bool  #: every named host was reached
+    further_links: Sequence[Mapping[str, str]] = ()
+    is_created: bool = False  #: the cluster exists, so `cluster init` has nothing to do
+    unfinished: CorosyncText | None = None  #: the corosync.conf of an interrupted `cluster init`, which is continued
+
+    @property
+    def hosts(self) -> dict[str, Host]:
+        """The full nodes and the voters, in the order of the node list."""
+        return {**self.nodes, **self.voters}
+
 
 # -- checks ------------------------------------------------------------------------------------------------------
 

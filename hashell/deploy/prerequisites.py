@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.host import Host, is_local_address, local_hostname, map_hosts, parse_ssh_host, this_host
 from hashell.deploy import cluster_init
+from hashell.deploy.cluster_init import Survey
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.host_setup import packages, ssh_keys
 from hashell.deploy.host_setup.addresses import address_in_same_subnet, check_address_free
@@ -18,33 +19,12 @@ from hashell.deploy.host_setup.ports import check_port
 from hashell.deploy.host_setup.system import has_firewalld, needs_unit
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.setup_options import Options
-from hashell.lightclass import dataclass
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 __all__ = ["Survey", "check_port", "refuse", "survey_new_cluster"]
 
 _COROSYNC_PORT = 5405  # of link 0; each further link uses the next port
-
-
-@dataclass(frozen=True)
-class Survey:
-    """The hosts of a new cluster that were reached, by node name, and what they lack."""
-
-    nodes: Mapping[str, Host]  #: the full nodes, this host first
-    voters: Mapping[str, Host]
-    addresses: Mapping[str, str]  #: on link 0
-    problems: Sequence[Diagnostic]  #: what makes `cluster init` fail
-    warnings: Sequence[Diagnostic]
-    is_complete: bool  #: every named host was reached
-    further_links: Sequence[Mapping[str, str]] = ()
-    is_created: bool = False  #: the cluster exists, so `cluster init` has nothing to do
-    unfinished: CorosyncText | None = None  #: the corosync.conf of an interrupted `cluster init`, which is continued
-
-    @property
-    def hosts(self) -> dict[str, Host]:
-        """The full nodes and the voters, in the order of the node list."""
-        return {**self.nodes, **self.voters}
 
 
 def refuse(problems: Sequence[Diagnostic]) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import re
+import secrets
 import shlex
 import sys
 import tarfile
@@ -64,7 +65,6 @@ test -z "$(ls /var/lib/dpkg/updates)" || dpkg --configure -a
 apt-get update -q || { sleep 10; apt-get update -q; }
 apt-get install -y -q -o DPkg::Lock::Timeout=600 "$@"
 """
-_COPIES = Path("/var/cache/hashell-install")
 
 
 @dataclass(frozen=True)
@@ -224,12 +224,14 @@ def _repack(progress: ProgressCallback, name: str) -> bytes:
 
 def _install_files(host: Host, files: dict[str, bytes], *options: str) -> None:
     """Install those of the packages that a host lacks, given their files by package name. Raises HashellError."""
-    paths = {name: _COPIES / f"{name}.deb" for name in files}
+    # The installation of an interrupted run may still be reading its own directory, and deletes it at the end.
+    directory = Path(f"/var/cache/hashell-install-{secrets.token_hex(4)}")
+    paths = {name: directory / f"{name}.deb" for name in files}
     for name, path in paths.items():
         host.write(path, files[name])
     # apt would reinstall a package whose file differs from the installed one, and so restart the node.
     wanted = [str(path) for name, path in paths.items() if not _has_version(host, name)]
-    _run_checked(host, f"{format_apt_install(*options, *wanted)} && rm -r {_COPIES}")
+    _run_checked(host, f"trap 'rm -r {directory}' EXIT; {format_apt_install(*options, *wanted)}")
 
 
 def _has_version(host: Host, name: str) -> bool:

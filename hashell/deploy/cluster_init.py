@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.host import Host, last_line, local_hostname, parse_ssh_host, read_local_conf, this_host
+from hashell.client.host import Host, last_line, local_hostname, map_hosts, parse_ssh_host, read_local_conf, this_host
 from hashell.deploy import node_control
 from hashell.deploy.backups import archive_cib_directory, back_up_file
 from hashell.deploy.cluster_join import wait_for_vote
@@ -24,7 +24,7 @@ from hashell.deploy.corosync.token_timeout import can_have_lease, choose_initial
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import find_local_address, resolve_address
 from hashell.deploy.host_setup.latency import choose_token_timeout, measure_latency
-from hashell.deploy.host_setup.system import NODE_SECONDS, START, enable_running, prepare
+from hashell.deploy.host_setup.system import NODE_SECONDS, START, enable_running, is_disabled, prepare
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.progress_events import ProgressCallback, note, warn
@@ -235,7 +235,7 @@ def plan(
             *([] if options.stage else [Step("", partial(_wait_for_voters, text))]),
             *([] if disks is None or options.stage else [rollout.step(running, nodes, disks)]),
             *([note_step(f"next: cluster init cluster, which starts it here{start_others}")] if options.stage else []),
-            Step("", lambda _: _locate_unfinished().unlink(missing_ok=True)),
+            Step("", partial(_finish, [] if options.stage else everybody)),
         ],
     )
 
@@ -253,6 +253,20 @@ def _unmark_if_rolled_back(hosts: Sequence[Host], text: CorosyncText) -> None:
     with suppress(HashellError):  # a lost host may still have the file
         if not any(_has_conf(host, text) for host in hosts):
             _locate_unfinished().unlink(missing_ok=True)
+
+
+def _finish(hosts: Sequence[Host], progress: ProgressCallback) -> None:
+    """Record that the cluster is complete, unless a host was lost or could not be enabled after its node started."""
+
+    def is_complete(host: Host) -> bool:
+        with suppress(HashellError):
+            return not is_disabled(host)
+        return False
+
+    if missing := [host.name for host, is_done in zip(hosts, map_hosts(hosts, is_complete)) if not is_done]:
+        warn(progress, f"the setup of {', '.join(missing)} is incomplete", "fix the cause, then repeat this command")
+    else:
+        _locate_unfinished().unlink(missing_ok=True)
 
 
 def _has_conf(host: Host, text: CorosyncText) -> bool:

@@ -57,6 +57,11 @@ def needs_unit(host: Host) -> bool:
     return host.run(_NEEDS_UNIT).returncode == 0
 
 
+def is_disabled(host: Host) -> bool:
+    """Return whether a host has hashelld.service, but does not start it at boot. Raises HashellError."""
+    return host.run(f"{_UNIT_INSTALLED} && ! systemctl is-enabled --quiet {UNIT}").returncode == 0
+
+
 def run_hashell_on(host: Host, words: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
     """Run a hashell command on `host`. Raises HashellError if hashell is not installed there."""
     result = replace(host, seconds=seconds).run(f"hashell {words}")

@@ -183,10 +183,14 @@ def test_ctrl_c_during_the_start_rolls_back_and_the_next_run_succeeds() -> None:
     assert_complete()
 
 
-def test_init_continues_after_a_host_was_lost_with_the_new_files() -> None:
+@pytest.mark.parametrize(
+    ("when", "outcome"),
+    [(f"test -e {CONF}", "rollback incomplete"), ("systemctl is-enabled -q hashelld", "node2 is incomplete")],
+    ids=["written", "started"],
+)
+def test_init_continues_after_a_host_was_lost(when: str, outcome: str) -> None:
     dissolve()
-    assert "rollback incomplete" in interrupt("systemctl is-enabled -q hashelld", TWO, None)
-    assert not ONE.place(CONF).exists()
+    assert outcome in interrupt(when, TWO, None)
     admin.switch_on(TWO)
     admin.start_enabled(TWO)
     assert "continuing" in run(f"sudo {INIT}")

@@ -40,13 +40,6 @@ code=$?
 rm -r $lists
 exit $code
 """
-# `dpkg --configure` finishes an interrupted installation.
-_INSTALL = """
-export DEBIAN_FRONTEND=noninteractive
-dpkg --configure -a || true
-apt-get -q update
-apt-get -q -o DPkg::Lock::Timeout=600 install --yes --no-remove --no-install-recommends {packages}
-"""
 _READ_DISK = """
 test -b {disk} || exit 0
 echo "size $(blockdev --getsize64 {disk})"
@@ -198,8 +191,9 @@ class Preparation:
     def plan(self) -> list[Stage]:
         """Return all tasks, beginning with the installation of the packages."""
         names = [name for name in self.list_packages() if name != TOOLS]
-        script = _INSTALL.format(packages=shlex.join(names))
-        install: list[Task] = [Command(f"install {' '.join(names)}", script, _build_package_test(names))]
+        words = ["--no-remove", "--no-install-recommends", *names]
+        script, shown = packages.format_apt_install(*words), f"apt-get update\napt-get install {shlex.join(words)}"
+        install: list[Task] = [Command(f"install {' '.join(names)}", script, _build_package_test(names), shown=shown)]
         if TOOLS in self.list_packages():  # first, or apt would satisfy the agents' dependencies with Pacemaker
             tools = Call(
                 f"install {TOOLS}",

@@ -28,9 +28,10 @@ class Command:
     script: str
     done: str = ""  #: succeeds if there is nothing to do
     password: str = field(default="", repr=False)  #: reaches the script as $password, through standard input
+    shown: str = ""  #: the script without its protection against interruptions
 
     def list_lines(self) -> list[str]:
-        return self.script.strip().splitlines()
+        return (self.shown or self.script).strip().splitlines()
 
     def is_done(self, host: Host) -> bool:
         return bool(self.done) and _run_locked(host, self.done)[0]

@@ -11,13 +11,13 @@ from hashell.agenttools.cib_access import read_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
-from hashell.agenttools.schema_validation import list_violations
 from hashell.agenttools.xml_io import read_xml
 from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import ensure_section
 from hashell.model.diagnostics import Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import find_cib_problems
+from hashell.model.schema.tolerance import sort_violations, tools_refuse
 from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.pengine import schedule, upgrade
@@ -46,7 +46,10 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         cib = await _read_input(settings, given)
         if given.save_xml:
             write_atomically(Path(given.save_xml), pretty(cib), mode=0o600)
-        problems = _find_problems(cib)
+        refused, tolerated = sort_violations(cib, tools_refuse)
+        for violation in () if given.quiet else tolerated:  # these do not change the exit code
+            out.warn(f"warning: {violation}")
+        problems = _find_problems(cib, [str(violation) for violation in refused])
         if problems:
             out.code = ExitCode.CONFIG
         if problems and not given.quiet:
@@ -67,14 +70,14 @@ async def _read_input(settings: NodeSettings, given: argparse.Namespace) -> etre
     return read_xml(file=given.operand, code=ExitCode.CONFIG)
 
 
-def _find_problems(cib: etree._Element) -> list[tuple[Severity, str]]:
-    """Return a CIB's errors and warnings. The scheduler sees only a CIB that conforms to its schema."""
+def _find_problems(cib: etree._Element, violations: list[str]) -> list[tuple[Severity, str]]:
+    """Return a CIB's errors and warnings. The scheduler sees only a CIB without structural errors or `violations`."""
     if cib.tag == "cib":
         ensure_section(cib, "status")
     problems = [(problem.severity, problem.text()) for problem in find_cib_problems(cib)]
     if any(severity is Severity.ERROR for severity, _ in problems):
         return problems
-    if violations := list_violations(cib):
+    if violations:
         return [(Severity.ERROR, violation) for violation in violations]
     upgrade(cib)
     for message in schedule(cib, now=host_now()).messages:

@@ -7,25 +7,25 @@ such as `with-rsc-rol`, would be stored and ignored, and Pacemaker could no long
 from __future__ import annotations
 
 import copy
+import sys
 
 from lxml import etree
 
 from hashell.agenttools.cib_access import CibAccess, query_all
 from hashell.agenttools.errors import ToolError
-from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
 from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import describe
-from hashell.model.schema.additions import find_newer_syntax
-from hashell.model.schema.elements import find_element_errors
+from hashell.model.schema.elements import Violation
+from hashell.model.schema.tolerance import sort_violations, tools_refuse
 from hashell.stack.wire.cib.client import CibError
 
 
 async def validate_request(
     cib: CibAccess, op: str, section: str | None, data: etree._Element | None, options: int = 0
 ) -> None:
-    """Raise ToolError if a request would violate the CIB's schema."""
+    """Raise ToolError if a request would violate the CIB's schema, or warn if the violation is a tolerated one."""
     try:
         current = await query_all(cib)
     except CibError as error:
@@ -33,29 +33,24 @@ async def validate_request(
             return
         raise
     request = CibRequest(op=op, section=section, data=copy.deepcopy(data), options=CallOption(options))
-    if violations := find_new_violations(current, request):
+    outcome = perform(current, request, RequestContext(now_text=""))
+    # The CIB manager must judge a request that fails here, because ACLs may have hidden parts of this copy.
+    if outcome.rc == Rc.OK and (violations := check_change(current, outcome.document)):
         raise ToolError("\n  ".join([f"Call failed: {rc_text(Rc.SCHEMA_VALIDATION)}", *violations]), ExitCode.CONFIG)
 
 
-def find_new_violations(cib: etree._Element, request: CibRequest) -> list[str]:
-    """Return a message for each schema violation that a request would add to the CIB.
+def check_change(before: etree._Element, after: etree._Element) -> list[str]:
+    """Return a message for each schema error that a change adds, and print a warning for each tolerated violation.
 
-    Existing violations are ignored, so that they do not block a repair or a handler script. The result is empty if the
-    request cannot be applied to `cib` at all. The CIB manager must judge such a request, because ACLs may have hidden
-    parts of this copy.
+    Existing violations are ignored, so that they do not block a repair or a handler script.
     """
-    outcome = perform(cib, request, RequestContext(now_text=""))
-    if outcome.rc != Rc.OK or not (violations := list_violations(outcome.document)):
-        return []
-    existing = set(list_violations(cib))
-    return [violation for violation in violations if violation not in existing]
+    refused, tolerated = sort_violations(after, tools_refuse)
+    old_refused, old_tolerated = sort_violations(before, tools_refuse) if refused or tolerated else ([], [])
+    for violation in _subtract(tolerated, old_tolerated):
+        print(violation.as_warning(), file=sys.stderr)
+    return [str(violation) for violation in _subtract(refused, old_refused)]
 
 
-def list_violations(cib: etree._Element) -> list[str]:
-    """Return a message for each element or attribute of a CIB that its schema does not allow."""
-    configuration = cib.find("configuration")
-    if configuration is None or cib.get("validate-with") == "none":
-        return []
-    version = Cib(cib).schema_version
-    errors = [*find_element_errors(configuration, version), *find_newer_syntax(cib, version)]
-    return [f"{describe(element)}: {message} ({hint})" for element, message, hint in errors]
+def _subtract(violations: list[Violation], existing: list[Violation]) -> list[Violation]:
+    known = {(describe(each.element), each.message) for each in existing}
+    return [each for each in violations if (describe(each.element), each.message) not in known]

@@ -59,7 +59,10 @@ class Validation:
         ]
         if everything:  # a commit announces only the data that it exposes
             found += check_unfenced_data(None, self.config)
-        return [*find_schema_errors(self.config), *masks], [each for each in found if each not in masks]
+        errors, warnings = find_schema_errors(self.config)
+        known = find_schema_errors(self.original)[1] if warnings and not everything else []
+        found += [warning for warning in warnings if warning not in known]
+        return [*errors, *masks], [each for each in found if each not in masks]
 
     def find_new_masks(self) -> list[Diagnostic]:
         """Return an error for each placeholder from redacted output that a commit would store in place of a secret."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import re
 from collections.abc import Collection, Iterator
 
 from lxml import etree
@@ -14,6 +13,7 @@ from hashell.grammar.diagnostics import ChangeNote, NoNode, NoResource, NoSuchOb
 from hashell.grammar.id_store import IdStore
 from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, keyword_of
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
+from hashell.model.cib.sections import parse_schema_version
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.query import CibQuery
 from hashell.model.text.node_names import unknown_node_hint
@@ -101,8 +101,7 @@ class Cib:
     @property
     def schema_version(self) -> tuple[int, int]:
         """The CIB's schema version as (major, minor). An unrecognized schema counts as the newest."""
-        match = re.match(r"pacemaker-(\d+)\.(\d+)", self.schema)
-        return (int(match[1]), int(match[2])) if match else (4, 0)
+        return parse_schema_version(self.schema) or (4, 0)
 
     @property
     def has_legacy_roles(self) -> bool:

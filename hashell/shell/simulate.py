@@ -152,8 +152,8 @@ def _fail(subject: str, problem: str, advice: str = "", code: ExitCode = ExitCod
 def _read_input(options: argparse.Namespace) -> _Element:
     from lxml import etree
 
-    from hashell.model.schema import NotACib, UnknownSchema, find_cib_problems
-    from hashell.model.schema.strict_validation import strict_problems
+    from hashell.model.schema import NotACib, UnknownSchema, describe, find_cib_problems, place_of
+    from hashell.model.schema.tolerance import simulate_refuses, sort_violations
     from hashell.model.text.xml_format import decompress_cib, parse
 
     name = options.xml_file
@@ -175,13 +175,18 @@ def _read_input(options: argparse.Namespace) -> _Element:
         raise _fail(name, f"not well-formed: {error.msg}", "correct the XML", ExitCode.DATAERR) from None
     except (OSError, ValueError) as error:
         raise _fail(name, f"cannot decompress: {error}", "copy it again", ExitCode.DATAERR) from None
-    errors = [problem for problem in find_cib_problems(cib) if problem.severity is Severity.ERROR]
+    errors: list[Diagnostic] = [problem for problem in find_cib_problems(cib) if problem.severity is Severity.ERROR]
     if errors:
         unreadable = isinstance(errors[0], NotACib | UnknownSchema)
         raise HashellError(*errors, exit_code=ExitCode.ERROR if unreadable else ExitCode.CONFIG)
-    errors = list(strict_problems(cib))
+    refused, tolerated = sort_violations(cib, simulate_refuses)
+    for each in refused:
+        subject, place = describe(each.element), place_of(each.element)
+        errors.append(SimulationProblem(subject=subject, problem=each.message, advice=each.hint, place=place))
     if errors:
         raise HashellError(*errors, exit_code=ExitCode.CONFIG)
+    for violation in tolerated:
+        print(violation.as_warning(), file=sys.stderr, flush=True)
     return cib
 
 

@@ -21,7 +21,7 @@ from hashell.model.cib.alerts import read_alerts
 from hashell.model.cib.document import copy_tree
 from hashell.model.cib.version import CibVersion
 from hashell.model.options.cluster import PROPERTIES
-from hashell.model.schema.shapes import shapes
+from hashell.model.schema.shapes import NEWEST, load_shapes
 from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.model.values.dates import local_now
 from hashell.stack.crmd import options
@@ -61,11 +61,12 @@ def every() -> Iterator[Case]:
 
 
 def _attributes() -> Iterator[Case]:
-    known = shapes((4, 0))
+    known = load_shapes()
     root, seen = rich_cib(), set()
     for number, element in enumerate(root.iter()):
         shape = known.get(element.tag)
-        names = dict.fromkeys([*map(str, element.attrib), *(shape.attributes if shape else ())])
+        attributes = shape.attributes.items() if shape else ()
+        names = dict.fromkeys([*map(str, element.attrib), *(name for name, entry in attributes if entry.is_in(NEWEST))])
         for name in names:
             where = f"{element.tag} {name}" if element.tag != "nvpair" else f"nvpair {element.get('id')} {name}"
             if where in seen:

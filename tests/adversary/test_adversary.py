@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hashell.model.schema.shapes import shapes
+from hashell.model.schema.shapes import NEWEST, load_shapes
 from tests.adversary import cib, peers
 from tests.adversary.richcib import rich_cib
 
@@ -71,7 +71,11 @@ def test_sampled_fuzz_case_passes(part: str, number: int) -> None:
 
 def test_the_sample_has_every_element_of_the_schema() -> None:
     """A new element in the schema table is fuzzed only if the sample contains it."""
-    assert set(shapes((4, 0))) - {element.tag for element in rich_cib().iter()} == {"master"}  # an old name of clone
+    shapes, used = load_shapes(), {element.tag for element in rich_cib().iter()}
+    allowed = {
+        name for tag in used & set(shapes) for name, child in shapes[tag].children.items() if child.is_in(NEWEST)
+    }
+    assert allowed <= used
 
 
 def test_checks_pass_without_a_fault() -> None:

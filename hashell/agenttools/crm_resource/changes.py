@@ -17,6 +17,7 @@ from hashell.client.sources import find_source
 from hashell.grammar.edit import meta_attributes, nvpairs, relocation
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
+from hashell.model.cib.document import copy_tree
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings
@@ -78,19 +79,19 @@ def _add_settings(cib: Cib, given: argparse.Namespace, parent: etree._Element) -
 
 
 def _edit_element(cib: Cib, given: argparse.Namespace) -> list[str]:
-    from hashell.agenttools.schema_validation import list_violations
+    from hashell.agenttools.schema_validation import check_change
 
     resource, name = cib.resource(base_name(given.resource)), given.operand
     if name not in _ELEMENT_ATTRIBUTES:
         raise ToolError(f"--element changes only {', '.join(_ELEMENT_ATTRIBUTES)}", ExitCode.CONFIG)
-    existing = list_violations(cib.root)
+    before = copy_tree(cib.root)
     if given.command == "set-parameter":
         resource.set(name, given.parameter_value)
         report = f"Set attribute: name={name} value={given.parameter_value}"
     else:
         resource.attrib.pop(name, "")
         report = f"Deleted attribute: {name}"
-    if added := [violation for violation in list_violations(cib.root) if violation not in existing]:
+    if added := check_change(before, cib.root):
         raise ToolError("; ".join(added), ExitCode.CONFIG)
     return [report]
 

@@ -25,7 +25,7 @@ from hashell.grammar.selectors import find_changed_objects
 from hashell.grammar.syntax_tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement
 from hashell.grammar.tokenizer import Word
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.schema import BadId, DuplicateId
+from hashell.model.schema import BadId, BadValue, DuplicateId
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.model.text.spelling import closest_match
 
@@ -81,7 +81,8 @@ def check_text(
     statements = _apply(config, statements, found)
     found += [note for note in config.notes if note.place is not None]
     places = {(s.is_node, s.id or s.keyword): s for s in statements}
-    for finding in [*find_schema_errors(config), *check(config, find_changed_objects(config, before))]:
+    errors, warnings = find_schema_errors(config)
+    for finding in [*errors, *warnings, *check(config, find_changed_objects(config, before))]:
         located = _add_location(finding, places, config)
         if located is not None:
             found.append(located)
@@ -284,9 +285,10 @@ def _statement_of(owner: str, places: dict[tuple[bool, str], Statement], config:
 
 
 def _locate_id_error(finding: Diagnostic, statements: Collection[Statement]) -> Diagnostic:
-    """Add a file position to an error about an invalid or duplicate id: the last statement that uses the id."""
-    if isinstance(finding, BadId | DuplicateId):
+    """Add a file position to an error about an id or a keyword: the last statement that uses it."""
+    if isinstance(finding, BadId | DuplicateId | BadValue):
+        text = finding.value if isinstance(finding, BadValue) else finding.ident
         for statement in reversed(list(statements)):
-            if (word := _word_of(statement, finding.ident)) is not None:
+            if (word := _word_of(statement, text)) is not None:
                 return _make_finding(FileFinding, statement, word, finding.text(), finding.remedy())
     return finding

@@ -1,12 +1,13 @@
-"""Structural validation of a CIB: known schema and sections, required attributes and unique ids.
+"""Structural validation of a CIB: the part of the schema table (`shapes`) that the CIB manager enforces.
 
-This is not RELAX NG validation. It rejects only documents that the daemons could not process, or that two nodes would
-interpret differently. It reports H301 to H309, H316 and H317.
+It rejects only documents that the daemons could not process, or that two nodes would interpret differently, with H301
+to H309, H316 and H317. Its verdicts must equal those of older nodes. `elements` checks the rest of the table.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import Any, ClassVar
 
 from lxml import etree
@@ -15,7 +16,7 @@ from hashell.model.cib.limits import find_limit_violation
 from hashell.model.cib.sections import CONFIGURATION_SECTIONS, HIGHEST_SCHEMA
 from hashell.model.diagnostics import Diagnostic, Place, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.schema.values import bad_values, empty_rules
+from hashell.model.schema.shapes import NEWEST, OPEN, Shape, describe_values, load_shapes, matches
 from hashell.model.values.ids import is_id
 
 _MINORS = (("1", (0, 2, 3)), ("2", range(11)), ("3", range(11)), ("4", (0,)))
@@ -144,86 +145,26 @@ class Unreadable(CibProblem):
     helps = "reduce its nesting or size; nested rules can often be merged into one"
 
 
-# The allowed children of each section.
-_SECTIONS: tuple[tuple[str, tuple[str, ...]], ...] = (
-    ("crm_config", ("cluster_property_set",)),
-    ("nodes", ("node",)),
-    ("resources", ("primitive", "group", "clone", "master", "bundle", "template")),
-    ("constraints", ("rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket")),
-    ("op_defaults", ("meta_attributes", "instance_attributes")),
-    ("rsc_defaults", ("meta_attributes", "instance_attributes")),
-    ("acls", ("acl_target", "acl_user", "acl_role", "acl_group")),
-    ("fencing-topology", ("fencing-level",)),
-    ("tags", ("tag",)),
-    ("alerts", ("alert",)),
+class SchemaViolation(CibProblem):
+    """The CIB violates its schema in a way that hashell tolerates, but Pacemaker does not."""
+
+    code: ClassVar[str] = "H318"
+    severity: ClassVar[Severity] = Severity.WARNING
+    message: str
+    hint: str
+    says = "{path} violates the schema: {message}"
+    helps = "{hint}"
+
+
+#: The elements above the objects of the configuration.
+_OUTLINE = ("cib", "configuration", *CONFIGURATION_SECTIONS)
+#: The attributes that must name an id of the configuration.
+_REFERENCES = (
+    ".//resource_ref/@id",
+    ".//role/@id",
+    *map(".//@{}[not(parent::resource_ref or parent::role)]".format, ("id-ref", "template")),
+    *map(".//@{}[starts-with(name(..), 'rsc_')][not(namespace-uri(..))]".format, ("rsc", "with-rsc", "first", "then")),
 )
-
-_SETS = ("instance_attributes", "meta_attributes", "utilization")
-_RULES = ("rule", "nvpair")
-_LEAF: tuple[str, ...] = ()
-
-# The allowed children of each element. Unlisted elements are not checked.
-_CHILDREN: tuple[tuple[tuple[str, ...], tuple[str, ...]], ...] = (
-    (("cluster_property_set", *_SETS), _RULES),
-    (("nvpair", "op_expression", "rsc_expression", "expression", "resource_ref", "obj_ref", "role"), _LEAF),
-    (("date_expression",), ("date_spec", "duration")),
-    (("rule",), ("rule", "expression", "date_expression", "rsc_expression", "op_expression")),
-    (("node",), _SETS),
-    (("primitive", "template"), ("operations", *_SETS)),
-    (("operations",), ("op",)),
-    (("op",), ("instance_attributes", "meta_attributes")),
-    (("group",), ("primitive", *_SETS[:2])),
-    (("clone", "master"), ("primitive", "group", *_SETS[:2])),
-    (("bundle",), ("docker", "podman", "rkt", "network", "storage", "primitive", *_SETS)),
-    (("rsc_location", "rsc_colocation"), ("rule", "resource_set", "lifetime")),
-    (("rsc_order", "rsc_ticket"), ("resource_set", "lifetime")),
-    (("resource_set",), ("resource_ref",)),
-    (("tag",), ("obj_ref",)),
-    (("acl_role",), ("acl_permission",)),
-    (("acl_target", "acl_group"), ("role",)),
-    (("alert",), ("select", "recipient", *_SETS[:2])),
-    (("recipient",), _SETS[:2]),
-    (("fencing-level",), _LEAF),
-)
-
-_REQUIRED: tuple[tuple[str, tuple[str, ...]], ...] = (
-    ("cluster_property_set", ("id|id-ref",)),
-    ("instance_attributes", ("id|id-ref",)),
-    ("meta_attributes", ("id|id-ref",)),
-    ("utilization", ("id|id-ref",)),
-    ("nvpair", ("id|id-ref",)),
-    ("node", ("id", "uname")),
-    ("primitive", ("id",)),
-    ("template", ("id", "type")),
-    ("group", ("id",)),
-    ("clone", ("id",)),
-    ("bundle", ("id",)),
-    ("op", ("id|id-ref",)),
-    ("rsc_location", ("id",)),
-    ("rsc_colocation", ("id",)),
-    ("rsc_order", ("id",)),
-    ("rsc_ticket", ("id", "ticket")),
-    ("resource_set", ("id|id-ref",)),
-    ("resource_ref", ("id",)),
-    ("rule", ("id|id-ref",)),
-    ("acl_target", ("id",)),
-    ("acl_role", ("id",)),
-    ("acl_group", ("id",)),
-    ("acl_permission", ("id", "kind")),
-    ("fencing-level", ("id", "index", "devices")),
-    ("tag", ("id",)),
-    ("obj_ref", ("id",)),
-    ("alert", ("id", "path")),
-    ("recipient", ("id", "value")),
-)
-
-#: Elements whose id refers to another element or is free text.
-_FREE_IDS = ("resource_ref", "obj_ref", "role", "role_ref", "node", "acl_target", "acl_group", "acl_user")
-
-#: Attributes that must name an id of the configuration.
-_REFERENCES = ("id-ref", "template", "rsc", "with-rsc", "first", "then")
-#: All elements that can have one of these.
-_REFERRING = etree.XPath(" | ".join([*map(".//@{}/..".format, _REFERENCES), ".//resource_ref", ".//role"]))
 
 
 def find_cib_problems(cib: etree._Element) -> list[CibProblem]:
@@ -256,41 +197,47 @@ def _problems(cib: etree._Element) -> Iterator[CibProblem]:
     if configuration is None:
         yield MissingSection(path="/cib", section="configuration", place=place_of(cib))
         return
-    for child in cib.iterchildren(etree.Element):
-        if child.tag not in ("configuration", "status"):
-            yield UnknownElement(path="/cib", tag=child.tag, place=place_of(child))
+    yield from _check_children(cib, "/cib")
     yield from _check_sections(configuration)
-    yield from _check_children(configuration)
-    yield from _check_required_attributes(configuration)
+    known = load_shapes()
+    for element in configuration.iterdescendants(*(tag for tag in known if tag not in _OUTLINE)):
+        yield from _check_element(element, known[element.tag])
     yield from _check_ids(configuration)
     yield from _check_resources(configuration)
-    for element, attribute, value, wanted in bad_values(configuration):
-        yield BadValue(path=describe(element), attribute=attribute, value=value, wanted=wanted, place=place_of(element))
-    for rule in empty_rules(configuration):
-        yield MissingSection(path=describe(rule), section="expression", place=place_of(rule))
 
 
 def _check_sections(configuration: etree._Element) -> Iterator[CibProblem]:
-    for name in CONFIGURATION_SECTIONS[:4]:
-        if configuration.find(name) is None:
-            yield MissingSection(path="/cib/configuration", section=name, place=place_of(configuration))
-    known = dict(_SECTIONS)
-    for section in configuration.iterchildren(etree.Element):
-        if section.tag not in known:
-            yield UnknownElement(path="/cib/configuration", tag=section.tag, place=place_of(section))
-            continue
-        for child in section.iterchildren(etree.Element):
-            if child.tag not in known[section.tag]:
-                yield UnknownElement(path=f"/cib/configuration/{section.tag}", tag=child.tag, place=place_of(child))
+    for entry in load_shapes()["configuration"].required_children:
+        if configuration.find(entry.name) is None:
+            yield MissingSection(path="/cib/configuration", section=entry.name, place=place_of(configuration))
+    yield from _check_children(configuration, "/cib/configuration")
+    for section in configuration.iterchildren(*CONFIGURATION_SECTIONS):
+        yield from _check_children(section, f"/cib/configuration/{section.tag}")
 
 
-def _check_children(configuration: etree._Element) -> Iterator[CibProblem]:
-    known = {tag: children for tags, children in _CHILDREN for tag in tags}
-    for element in configuration.iter(etree.Element):
-        allowed = known.get(element.tag)
-        for child in element.iterchildren(etree.Element) if allowed is not None else ():
-            if child.tag not in (allowed or ()) and child.tag != "description":
-                yield UnknownElement(path=describe(element), tag=child.tag, place=place_of(child))
+def _check_children(element: etree._Element, path: str = "") -> Iterator[CibProblem]:
+    """Check the names of an element's children. Any element within a section may also have a <description>."""
+    allowed = load_shapes()[element.tag].children
+    for child in element.iterchildren(etree.Element):
+        if child.tag not in allowed and (child.tag != "description" or element.tag in _OUTLINE):
+            yield UnknownElement(path=path or describe(element), tag=child.tag, place=place_of(child))
+
+
+def _check_element(element: etree._Element, shape: Shape) -> Iterator[CibProblem]:
+    if len(element) and element.tag not in OPEN:
+        yield from _check_children(element)
+    for entry in shape.required:
+        if entry.mark == "!!" and not element.get(entry.name):
+            is_reference = entry.name == "id" and "id-ref" in shape.attributes and element.get("id-ref")
+            if not is_reference:
+                yield MissingAttribute(path=describe(element), attribute=entry.name, place=place_of(element))
+    for entry in shape.enforced_values:
+        value = element.get(entry.name)
+        if value is not None and not any(matches(value, choice) for choice in entry.values):
+            path, wanted = describe(element), describe_values(entry, NEWEST)
+            yield BadValue(path=path, attribute=entry.name, value=value, wanted=wanted, place=place_of(element))
+    if element.tag == "rule" and element.get("id-ref") is None and not any(c.tag in shape.children for c in element):
+        yield MissingSection(path=describe(element), section="expression", place=place_of(element))
 
 
 def _check_resources(configuration: etree._Element) -> Iterator[CibProblem]:
@@ -306,41 +253,24 @@ def _check_resources(configuration: etree._Element) -> Iterator[CibProblem]:
             yield MissingSection(path=describe(element), section="primitive", place=place_of(element))
 
 
-def _check_required_attributes(configuration: etree._Element) -> Iterator[CibProblem]:
-    required = {tag: [entry.split("|") for entry in entries] for tag, entries in _REQUIRED}
-    for element in configuration.iter(etree.Element):
-        for names in required.get(element.tag, ()):
-            if not any(map(element.get, names)):
-                yield MissingAttribute(path=describe(element), attribute=names[0], place=place_of(element))
-
-
 def _check_ids(configuration: etree._Element) -> Iterator[CibProblem]:
     seen: set[str] = set()
+    # The id of these elements refers to another element, or is the name of a node, user or group.
+    free = {tag for tag, shape in load_shapes().items() if "id" in shape.attributes and shape.attributes["id"].values}
     for element in configuration.iter(etree.Element):
         ident = element.get("id")
-        if ident is None or element.tag in _FREE_IDS:
+        if ident is None or element.tag in free:
             continue
         if ident in seen:
             yield DuplicateId(path=describe(element), ident=ident, place=place_of(element))
         elif not is_id(ident):
             yield BadId(path=describe(element), ident=ident, place=place_of(element))
         seen.add(ident)
-    referring: Any = _REFERRING(configuration)
-    for element in referring:
-        names = ("id",) if element.tag in ("resource_ref", "role") else _REFERENCES
-        for name in names:
-            value = element.get(name)
-            if value is not None and value not in seen and not _is_free_text(element, name):
-                yield UnknownReference(path=describe(element), attribute=name, ident=value, place=place_of(element))
-
-
-def _is_free_text(element: etree._Element, name: str) -> bool:
-    """Return whether an XML attribute holds arbitrary text rather than an id or a reference to one.
-
-    `id`, `id-ref` and `template` are never free text. Neither are the attributes of `rsc_*` elements, such as
-    constraints.
-    """
-    return name not in ("id", "id-ref", "template") and not element.tag.startswith("rsc_")
+    references: Any = map(configuration.xpath, _REFERENCES)
+    for value in chain.from_iterable(references):
+        if value not in seen:
+            path, place = describe(value.getparent()), place_of(value.getparent())
+            yield UnknownReference(path=path, attribute=value.attrname, ident=str(value), place=place)
 
 
 def describe(element: etree._Element) -> str:

@@ -15,6 +15,7 @@ import re
 import stat
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from itertools import islice
 from pathlib import Path
 from typing import ClassVar, Protocol
 
@@ -24,11 +25,12 @@ from hashell.model.cib.digest import digest_v1, digest_v2
 from hashell.model.cib.document import Rc, copy_tree, empty_cib, strip_text
 from hashell.model.cib.feature_set import feature_set_for_schema
 from hashell.model.cib.limits import find_limit_violation
-from hashell.model.cib.sections import HIGHEST_SCHEMA
+from hashell.model.cib.sections import HIGHEST_SCHEMA, parse_schema_version
 from hashell.model.cib.version import COUNTERS, CibVersion
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import find_cib_problems
+from hashell.model.schema.elements import find_violations
 from hashell.model.text.xml_format import parse, pretty
 
 SERIES = 100
@@ -242,6 +244,8 @@ class CibStorage:
         wrong = [p for p in find_cib_problems(document) if p.severity is Severity.ERROR]
         if wrong:
             notes.append(CibNotValid(file=self._path(source), reason=wrong[0].text()))
+        elif version := parse_schema_version(document.get("validate-with")):
+            notes += [violation.as_warning() for violation in islice(find_violations(document, version), 1)]
         status, names = Rc.SCHEMA_VALIDATION if wrong else 0, self._names()
         return LoadedCib(document, status, notes, _PROVISIONAL in names, _CHANGED_TICKETS in names)
 

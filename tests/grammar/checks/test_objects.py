@@ -14,7 +14,8 @@ from hashell.grammar.parse.parser import CrmParser
 from hashell.model.agent_metadata import Action
 
 PARSER = CrmParser()
-CIB = """<cib validate-with="{schema}"><configuration><crm_config><cluster_property_set id="cib-bootstrap-options">
+CIB = """<cib validate-with="{schema}" epoch="1" admin_epoch="0" num_updates="0">
+<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">
 <nvpair id="s" name="stonith-enabled" value="false"/></cluster_property_set></crm_config><nodes>
 <node id="1" uname="node1"/></nodes><resources/><constraints/></configuration><status/></cib>"""
 
@@ -70,7 +71,8 @@ class Agents:
 def findings(text: str, schema: str = "pacemaker-4.0", agents: Agents | None = None) -> list[str]:
     config = Configuration(etree.fromstring(CIB.format(schema=schema)), agents or Agents(), PARSER)
     apply_statements(config, PARSER.parse_text(text).check(), Mode.UPDATE)
-    return [str(d) for d in (*find_schema_errors(config), *check(config, config.objects()))]
+    errors, warnings = find_schema_errors(config)
+    return [str(d) for d in (*errors, *warnings, *check(config, config.objects()))]
 
 
 def test_clean_configuration_has_no_findings() -> None:
@@ -163,7 +165,7 @@ def test_invalid_values_in_defaults_and_containers_are_reported() -> None:
         ("primitive p Thing params ip=1 meta foo=1", "warning: p: unknown attribute 'foo'"),
         ("primitive p @nosuch", "error: p: nosuch: no such resource template"),
         ("primitive p Thing params ip=1\nlocation l p 1: elsewhere", "warning: l: referenced node elsewhere"),
-        ("primitive p Thing params ip=1\nlocation l p rule 1: #uname EQ node1", "'EQ' is not a comparison"),
+        ("primitive p Thing params ip=1\nlocation l p rule 1: #uname EQ node1", "is 'EQ'"),
         ("primitive p Thing params ip=1\nprimitive q Thing params ip=1", "p and q have ip=1, which the agent requires"),
         (
             "primitive p Thing params ip=1 host=a\nprimitive q Thing params ip=2 host=a door=80",

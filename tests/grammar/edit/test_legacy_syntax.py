@@ -90,7 +90,7 @@ def test_stored_old_forms_are_schema_faults_only_in_new_schemas(hashell: Hashell
     assert hashell("-F", "configure", "load", "update", "-", stdin=OLD).code == 0
     cib_file.write_text(cib_file.read_text().replace("-3.0", "-4.0"))
     errors = hashell("configure", "verify").err
-    assert "master resources are not part" in errors and "role Master is not part" in errors
+    assert "<master> in <resources> is not part" in errors
 
 
 DUMMY = "primitive a ocf:pacemaker:Dummy"

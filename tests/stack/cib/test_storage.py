@@ -200,6 +200,13 @@ def test_damaged_backups_are_skipped_down_to_the_oldest():
     assert loaded_epoch(files) == (0, ["H312", "H312", "H313"])
 
 
+def test_cib_that_violates_its_schema_is_loaded_with_a_warning():
+    files, document = Memory(), cib(4)
+    etree.SubElement(document.find("configuration/nodes"), "node", id="1", uname="n1", colour="red")
+    CibStorage(files).save(document)
+    assert loaded_epoch(files) == (4, ["H318"]) and CibStorage(files).load().status == 0
+
+
 def test_a_missing_signature_counts_as_valid():
     files = Memory()
     CibStorage(files).save(cib(1))

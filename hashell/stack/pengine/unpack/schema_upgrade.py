@@ -5,12 +5,12 @@ Only the parts that affect scheduling are rewritten.
 
 from __future__ import annotations
 
-import re
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.model.cib.sections import parse_schema_version
 from hashell.stack.pengine.unpack.legacy_schemas import upgrade_from_2
 
 if TYPE_CHECKING:
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
 
 NEWEST = "pacemaker-4.0"
 
-_VERSION = re.compile(r"pacemaker-(\d+)\.(\d+)")
 _PREFIX = "pcmk__3_10_upgrade"
 _RENAMED = {
     "crmd-finalization-timeout": "join-finalization-timeout",
@@ -28,18 +27,12 @@ _RENAMED = {
 _UNSUPPORTED_CLASSES = frozenset({"nagios", "upstart"})
 
 
-def schema_version(cib: _Element) -> tuple[int, int] | None:
-    """Return the (major, minor) schema version from `validate-with`, or None if it is `none` or unknown."""
-    match = _VERSION.fullmatch(cib.get("validate-with") or "")
-    return (int(match[1]), int(match[2])) if match else None
-
-
 def upgrade(cib: _Element) -> list[str]:
     """Upgrade the CIB in place to the newest schema series, unless validation is disabled.
 
     Return messages about the dropped elements, in Pacemaker's wording.
     """
-    version = schema_version(cib)
+    version = parse_schema_version(cib.get("validate-with"))
     if version is None or version >= (4, 0):
         return []
     if version < (3, 0):

@@ -69,7 +69,7 @@ class FileClient:
         from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform, perform_query
 
         request = CibRequest(op=op, section=section, options=CallOption(options), data=data, user=self._user)
-        if request.targets_attribute:
+        if request.has_unsafe_xpath(self._cib):
             raise CibError(op, Rc.EINVAL, None)
         is_query = op == "cib_query"
         context = RequestContext(now_text=time.ctime(), groups=unix_groups)

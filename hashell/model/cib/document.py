@@ -193,8 +193,8 @@ def strip_text(root: etree._Element) -> None:
             node.tail = None
 
 
-def nodes_matching(root: etree._Element, expression: str) -> list[etree._Element]:
-    """Return the elements that an XPath selects, in document order. Raises ValueError for an invalid XPath.
+def evaluate_xpath(root: etree._Element, expression: str) -> list[object]:
+    """Return the nodes that an XPath selects, in document order. Raises ValueError for an invalid XPath.
 
     As in Pacemaker, a relative expression starts at the document: `cib/status` means `/cib/status`.
     """
@@ -204,9 +204,12 @@ def nodes_matching(root: etree._Element, expression: str) -> list[etree._Element
         found = root.getroottree().xpath(expression)
     except etree.XPathError as error:
         raise ValueError(f"not an XPath expression: {expression!r}: {error}") from error
-    if not isinstance(found, list):
-        return []
-    return [_element_of(node) for node in found if isinstance(node, etree._Element) or hasattr(node, "getparent")]
+    return list(found) if isinstance(found, list) else []
+
+
+def nodes_matching(root: etree._Element, expression: str) -> list[etree._Element]:
+    """Return the result of `evaluate_xpath`, with each attribute replaced by its element."""
+    return [_element_of(node) for node in evaluate_xpath(root, expression) if hasattr(node, "getparent")]
 
 
 def _element_of(node: object) -> etree._Element:

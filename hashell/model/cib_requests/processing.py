@@ -14,7 +14,7 @@ from lxml import etree
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib import acl, patchset
 from hashell.model.cib.digest import digest_v2
-from hashell.model.cib.document import CallOption, Rc, copy_tree, strip_text
+from hashell.model.cib.document import CallOption, Rc, copy_tree, evaluate_xpath, strip_text
 from hashell.model.cib.feature_set import NEWEST
 from hashell.model.cib.limits import find_limit_violation, find_size_violation
 from hashell.model.cib.version import COUNTERS, CibVersion, compare_feature_sets, counter
@@ -133,16 +133,23 @@ class CibRequest:
             return None
         return replace(part, user=self.user, source=self.source, client=self.client)
 
-    @property
-    def targets_attribute(self) -> bool:
-        """Whether the request, or a part of its transaction, deletes or replaces an XPath that ends in an attribute.
+    def has_unsafe_xpath(self, cib: etree._Element) -> bool:
+        """Return whether the request or a part of it uses XPath to delete or replace an attribute, or replace the root.
 
-        Pacemaker before 3.0.1 and `perform` change the whole element instead, while later releases do not. Such a
-        request must therefore be refused before it is sent to the peers.
+        Such a request must be refused before it is sent to the peers. Pacemaker before 3.0.1 and `perform` change the
+        attribute's whole element, while later releases do not. Replacing the root crashes Pacemaker before 3.0.2.
         """
-        if self.op in ("cib_delete", "cib_replace") and self.options & CallOption.XPATH:
-            return _ATTRIBUTE_STEP.search(self.section or "") is not None
-        return any(part.targets_attribute for part in map(self.part, self.commands or ()) if part is not None)
+        if self.op not in ("cib_delete", "cib_replace") or not self.options & CallOption.XPATH:
+            return any(part.has_unsafe_xpath(cib) for part in map(self.part, self.commands or ()) if part is not None)
+        path = self.section or ""
+        try:
+            found = evaluate_xpath(cib, path)
+        except ValueError:
+            return False
+        if self.op == "cib_replace" and (path.strip() == "/" or cib in found):
+            return True
+        # The text counts too, because the attribute may come to exist before the peers execute the request.
+        return bool(_ATTRIBUTE_STEP.search(path)) or not all(map(etree.iselement, found))
 
     @property
     def has_digest_mismatch(self) -> bool:

@@ -201,8 +201,8 @@ class CibCore:
         if reason := find_message_violation(element):
             log = LogLine("warning", f"refused {op} from {client.name or client_id} ({client.user}): {reason}")
             return [log, *self._answer(element, Rc.SCHEMA_VALIDATION, None)]
-        if CibRequest.of(element).targets_attribute:
-            log = LogLine("warning", f"refused {op} from {client.name or client_id}: its XPath selects an attribute")
+        if CibRequest.of(element).has_unsafe_xpath(self.document):
+            log = LogLine("warning", f"refused {op} from {client.name or client_id}: it selects an attribute or /cib")
             return [log, *self._answer(element, Rc.EINVAL, None)]
         if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
             log = LogLine("error", f"refused {op} from {client.name or client_id}: {reason}")

@@ -15,6 +15,7 @@ PAIR = (
 )
 BOTH = f"<cib_transaction>{PAIR.format('a')}{PAIR.format('b')}</cib_transaction>"
 XPATH = int(CallOption.XPATH | CallOption.SYNC_CALL)
+ATTRIBUTES = ["//nvpair[@id='a']/@value", "//nvpair/@*", "//nvpair/attribute::value ", "//nvpair/@absent"]
 
 
 @pytest.fixture
@@ -78,7 +79,7 @@ def test_upgrade_stops_at_the_newest_schema_that_all_nodes_know(net: Network) ->
 
 @pytest.mark.parametrize("feature_set", ["3.16.1", "3.20.0"])
 @pytest.mark.parametrize("op", ["cib_delete", "cib_replace"])
-@pytest.mark.parametrize("path", ["//nvpair[@id='a']/@value", "//nvpair/@*", "//nvpair/attribute::value "])
+@pytest.mark.parametrize("path", [*ATTRIBUTES, "//@value[1]", "(//nvpair/@id)[2]", "//@value | //tags", "//@value/."])
 def test_change_of_an_xpath_attribute_is_not_sent_to_peers(net: Network, feature_set: str, op: str, path: str) -> None:
     node, client = net["n1"], net["n1"].client()
     node.call(client, "cib_commit_transact", BOTH)
@@ -97,3 +98,15 @@ def test_xpath_that_only_mentions_an_attribute_deletes_the_element(net: Network,
     node.call(client, "cib_commit_transact", BOTH)
     assert node.call(client, "cib_delete", cib_section=path, options=XPATH)[0] == Rc.OK
     assert net["n3"].core.document.xpath("//nvpair/@id") == ["b"]
+
+
+@pytest.mark.parametrize("path", ["/", "/cib", "cib", "//*[@epoch]", "//configuration/.."])
+def test_replacing_the_root_by_xpath_is_not_sent_to_peers(net: Network, path: str) -> None:
+    node, client = net["n1"], net["n1"].client()
+    whole = '<cib admin_epoch="99" epoch="1" num_updates="0"><configuration/><status/></cib>'
+    part = f'<cib_command cib_op="cib_replace" cib_section="{path}" cib_callopt="1026"/>'
+    net.sent.clear()
+
+    assert node.call(client, "cib_replace", whole, cib_section=path, options=XPATH)[0] == Rc.EINVAL
+    assert node.call(client, "cib_commit_transact", f"<cib_transaction>{part}</cib_transaction>")[0] == Rc.EINVAL
+    assert not net.sent_besides_pings()

@@ -6,12 +6,21 @@ import argparse
 import sys
 
 from hashell.agenttools.local_node import own_name
-from hashell.agenttools.node_lookup import LOCAL_NAMES, attribute_target
+from hashell.agenttools.node_lookup import LOCAL_NAMES, agent_meta, attribute_target
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.attrd.client import AttrdClient
+
+_RESTART_SECONDS = 3.0
+
+
+def create_client(settings: NodeSettings, tool: str) -> AttrdClient:
+    """Return a client that, in an action run by the cluster, waits for a restarting attribute manager."""
+    client = AttrdClient(settings, tool)
+    client.connect_wait = _RESTART_SECONDS if agent_meta("on_node") else 0.0
+    return client
 
 
 def _parse(words: list[str]) -> argparse.Namespace:
@@ -60,7 +69,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     if not name and not given.refresh:
         print("attrd_updater: Command requires --name or --pattern argument", file=sys.stderr)
         return ExitCode.USAGE
-    client = AttrdClient(settings, "attrd_updater")
+    client = create_client(settings, "attrd_updater")
     try:
         if given.refresh:
             await client.refresh()
@@ -81,7 +90,7 @@ async def set_from_stdin(settings: NodeSettings, words: list[str]) -> int:
     This avoids starting one process per attribute. The first command-line argument, if any, is the dampening delay for
     all of the attributes. Raises IpcError or TimeoutError if the attribute manager is unavailable.
     """
-    client = AttrdClient(settings, "attrd_updater")
+    client = create_client(settings, "attrd_updater")
     try:
         for line in sys.stdin.read().splitlines():
             name, _, value = line.partition(" ")

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.agenttools.attrd_updater import create_client
 from hashell.agenttools.cib_access import CibAccess, find_all, is_file_selected, open_cib, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
@@ -23,7 +24,6 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values import regular_expressions
 from hashell.model.values.ids import sanitize_nvpair_id
 from hashell.settings import NodeSettings
-from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient, CibError
 
 _TOOL = "crm_attribute"
@@ -191,7 +191,7 @@ async def _use_attribute_manager(settings: NodeSettings, given: argparse.Namespa
     if name is not None:
         async with open_cib(settings, _TOOL) as cib:
             name, _, remote = await query_node(cib, name)
-    client = AttrdClient(settings, _TOOL)
+    client = create_client(settings, _TOOL)
     try:
         if given.command == "query":
             found = await client.query(given.name, name or agent_meta("on_node") or await own_name(settings)) or {}

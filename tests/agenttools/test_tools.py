@@ -85,6 +85,16 @@ async def test_attributes_are_set_shown_and_removed(tools: Tools) -> None:
     assert (await tools.run("attrd_updater", "-n", "a", "-Q"))[0] == 78
 
 
+@pytest.mark.parametrize("call", ["attrd_updater -n a -U 5", "crm_attribute -n a -l reboot -v 5"])
+async def test_only_an_agent_waits_for_a_restarting_attribute_manager(tools: Tools, call: str) -> None:
+    await tools.server.close()
+    agent = asyncio.create_task(tools.run(*call.split(), OCF_RESKEY_CRM_meta_on_node="n1"))
+    for _ in range(2):  # the agent's call has found no manager by the time that two later calls have failed
+        assert (await tools.run(*call.split()))[0] == 102
+    await tools.server.start()
+    assert (await agent)[0] == 0 and tools.values == {"a": "5"}
+
+
 async def test_promotion_score_is_named_after_the_calling_resource(tools: Tools) -> None:
     mine = {"OCF_RESOURCE_INSTANCE": "db"}
     assert (await tools.run("crm_master", "-l", "reboot", "-v", "7", **mine))[0] == 0

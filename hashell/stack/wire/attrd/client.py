@@ -31,6 +31,7 @@ class AttrdClient:
         self._on_lost = on_lost
         self._ipc: PacemakerClient | None = None
         self._lock = asyncio.Lock()
+        self.connect_wait = 0.0  #: seconds for which a request waits for the manager to start listening
 
     @property
     def connected(self) -> bool:
@@ -169,6 +170,6 @@ class AttrdClient:
 
     async def _request(self, element: etree._Element) -> etree._Element:
         async with self._lock:
-            await self.connect()
+            await self.connect(self.connect_wait)
             assert self._ipc is not None
             return await self._ipc.request(element, self._timeout)

@@ -12,7 +12,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.output import Output, add_text, format_xml
 from hashell.lightclass import replace
 from hashell.model.exit_codes import ExitCode
-from hashell.model.options.cluster import CLUSTER_OPTIONS, NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER, Option
+from hashell.model.options.cluster import CLUSTER_OPTIONS, PROPERTIES, SET_BY_CLUSTER, Option
 from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.model.options.resources import GUEST_OPTIONS, RARE_OPTIONS, RESOURCE_OPTIONS
 from hashell.model.release import PACEMAKER_VERSION
@@ -29,7 +29,7 @@ _OWNERS = {"enable-acl": "pacemaker-based", "cluster-ipc-limit": "pacemaker-base
            "cluster-name": "pacemaker-controld", "stonith-watchdog-timeout": "pacemaker-controld"}  # fmt: skip
 #: pcs describes these only with --full.
 _ADVANCED = re.compile(
-    r"(election|join-\w+)-timeout|shutdown-escalation|transition-delay|(stonith|fencing)-enabled|startup-fencing"
+    r"(election|join-\w+)-timeout|shutdown-escalation|transition-delay|stonith-enabled|startup-fencing"
     r"|fence-remote-without-quorum|pcmk_\w+_(action|argument|retries|timeout)"
 )
 #: Their defaults depend on the kind of resource.
@@ -68,17 +68,16 @@ def print_daemon_metadata(daemon: str, words: list[str]) -> int:
 
 
 def _find_daemon(option: Option) -> str:
-    name = NEWER_NAMES.get(option.name, option.name)
-    return _OWNERS.get(name, "pacemaker-schedulerd" if name in CLUSTER_OPTIONS else "pacemaker-controld")
+    if option.name in _OWNERS:
+        return _OWNERS[option.name]
+    return "pacemaker-schedulerd" if option.name in CLUSTER_OPTIONS else "pacemaker-controld"
 
 
 def _list_cluster_options() -> tuple[Option, ...]:
     generated = [
         Option(name, "string", None, "set by the cluster") for name in SET_BY_CLUSTER if name not in PROPERTIES
     ]
-    # Without a default, which pcs would show as the value in effect although the older name is set.
-    aliases = [replace(PROPERTIES[older], name=newer, default=None) for newer, older in NEWER_NAMES.items()]
-    return (*PROPERTIES.values(), *aliases, *generated)
+    return (*PROPERTIES.values(), *generated)
 
 
 def _build_metadata(name: str, options: Iterable[Option], types: dict[str, str]) -> etree._Element:

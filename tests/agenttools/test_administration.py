@@ -105,12 +105,6 @@ def test_option_metadata_covers_every_cluster_option(run: Run) -> None:
     assert "pcmk_host_map" in list_names("pacemaker-fenced metadata")
 
 
-def test_option_metadata_lists_both_names_of_a_renamed_option(run: Run) -> None:
-    scheduler = etree.fromstring(run("pacemaker-schedulerd metadata")[1])
-    assert scheduler.xpath("//*[@name='stonith-enabled']/content/@default") == ["true"]
-    assert scheduler.xpath("//*[@name='fencing-enabled']/content[not(@default)]/@type") == ["boolean"]
-
-
 def test_option_metadata_has_the_types_and_flags_that_pcs_reads(run: Run) -> None:
     cluster = etree.fromstring(run("crm_attribute --list-options cluster --output-as xml")[1])
     assert cluster.xpath("//*[@name='load-threshold'][@advanced=0]/content/@type") == ["percentage"]

@@ -32,12 +32,11 @@ _CONDITION = re.compile(r"([?!*])(\w+) (.*)\Z")
 _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 #: The kinds of parameter that a pattern defines, each with its description.
 _PATTERNS = {
-    "number": (r"[+-]?\d+|[+-]?INFINITY", "a number"),
-    "id": (_ID.pattern, "an id: letters, digits, _ . - and a letter first"),
-    "pairs": (r"[\w.-]+=[\w.:-]+([, ]+[\w.-]+=[\w.:-]+)*", "a list of NAME=ADDRESS"),
-    "path": (r"/[\w/.:@+-]+", "an absolute path without spaces or special characters"),
-    "port": (r"[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d\d|655[0-2]\d|6553[0-5]", "a port"),
-    "role": (r"[a-z_][a-z0-9_]*", "a name of lower-case letters, digits and _"),
+    "number": (re.compile(r"[+-]?\d+|[+-]?INFINITY"), "a number"),
+    "id": (_ID, "an id: letters, digits, _ . - and a letter first"),
+    "pairs": (re.compile(r"[\w.-]+=[\w.:-]+([, ]+[\w.-]+=[\w.:-]+)*"), "a list of NAME=ADDRESS"),
+    "path": (re.compile(r"/[\w/.:@+-]+"), "an absolute path without spaces or special characters"),
+    "role": (re.compile(r"[a-z_][a-z0-9_]*"), "a name of lower-case letters, digits and _"),
 }
 
 
@@ -45,9 +44,9 @@ _PATTERNS = {
 class WizardParameter:
     """A parameter of a configuration wizard.
 
-    `kind` is its type: string, ip, netmask, network, networks, node, resource, list, or a key of `_PATTERNS`. For a
-    list, `like` may name another list parameter that must have the same number of items. `names` holds the parameter's
-    names in the equivalent crmsh script, which are accepted as aliases.
+    `kind` is its type: string, ip, port, netmask, network, networks, node, resource, list, or a key of `_PATTERNS`.
+    For a list, `like` may name another list parameter that must have the same number of items. `names` holds the
+    parameter's names in the equivalent crmsh script, which are accepted as aliases.
     """
 
     name: str
@@ -60,9 +59,11 @@ class WizardParameter:
 
     def problem(self, value: str) -> str:
         """Return why a value is invalid for this wizard parameter, such as "is not a number", or '' if it is valid."""
-        pattern, description = _PATTERNS.get(self.kind, ("", ""))
-        if pattern and not re.fullmatch(pattern, value):
+        pattern, description = _PATTERNS.get(self.kind, (None, ""))
+        if pattern and not pattern.fullmatch(value):
             return f"is not {description}"
+        if self.kind == "port" and not (value.isascii() and value.isdigit() and 0 < int(value[:6]) < 65536):
+            return "is not a port"
         try:
             if self.kind == "ip":
                 ipaddress.ip_address(value)

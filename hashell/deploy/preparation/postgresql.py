@@ -127,7 +127,7 @@ class PostgresqlPaf(Preparation):
         names = [f"postgresql-{self.version}" if self.version else "postgresql"]
         if self.version:  # a promoted standby needs the primary's extensions
             installed = " ".join(self.instances[self.primary].list_values("package"))
-            names += re.findall(rf"\binstalled (postgresql-{self.version}-\S+)", installed)
+            names += re.findall(rf"\binstalled (postgresql-{re.escape(self.version)}-\S+)", installed)
         return [*names, TOOLS, "resource-agents", "resource-agents-paf"]
 
     def derive_values(self) -> dict[str, str]:

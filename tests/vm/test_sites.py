@@ -63,6 +63,7 @@ def test_nfs_site_erases_only_a_named_disk_and_continues_after_a_lost_host(clust
         assert not pair.succeeds(f"grep -rw {PASSWORD} /var/lib/pacemaker/cib", node)
 
 
+@pytest.mark.smoke
 @pytest.mark.timeout(2400)
 def test_sbd_wizard_sets_up_fencing(clusters):
     pair = clusters.create_bare_pair()

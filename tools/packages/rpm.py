@@ -47,6 +47,7 @@ def build(source: Path, release: Release, package: Package, version: str, root: 
         needed.append(f"python(abi) = {release.python}")
     relations = [f"Requires: {one}" for one in needed]
     relations += [f"{tag}: {one}" for tag, kind in _RELATIONS.items() for one in package.related(kind, version)]
+    relations += [f"Provides: {one}" for one in _qualify_by_machine(package.related("rpm-provides", version))]
     hooks = scripts(source, package.name, debian=False)
     spec = _SPEC.format(
         name=package.name,
@@ -65,6 +66,15 @@ def build(source: Path, release: Release, package: Package, version: str, root: 
          f"_tmppath {work}", str(place)])  # fmt: skip
     made = next(work.glob("RPMS/*/*.rpm"))
     return Path(shutil.move(made, target / made.name))
+
+
+def _qualify_by_machine(provided: list[str]) -> list[str]:
+    """Return the names, such as `pacemaker(x86-64) = 3.0.0`, that a compiled package provides beside its plain ones.
+
+    rpmbuild defines no `%{_isa}` for a noarch package, so this uses that of the build host, as the libraries do.
+    """
+    suffix = run(["rpm", "--eval", "%{?_isa}"]).strip()
+    return [one.replace(" ", f"{suffix} ", 1) for one in provided]
 
 
 def _files(root: Path) -> list[str]:

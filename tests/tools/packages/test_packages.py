@@ -115,7 +115,8 @@ def test_debian_build_produces_packages_and_an_apt_repository(
     assert "ExecStart=/usr/sbin/hashelld --foreground" in unit and "/usr/local" not in unit
     tools = tmp_path / "hashell-tools"
     fields = dict(line.partition(": ")[::2] for line in (tools / "DEBIAN/control").read_text().splitlines())
-    assert "pacemaker-cli-utils (= " in fields["Provides"] and "Replaces" not in fields
+    assert {"corosync", "pacemaker", "pacemaker-cli-utils"} == {*re.findall(r"(\S+) \(= ", fields["Provides"])}
+    assert "Replaces" not in fields
     assert fields["Recommends"] == "pacemaker-common" and (shell / "etc/apt/apt.conf.d/50hashell").exists()
     assert {"corosync", "pacemaker", "pacemaker-cli-utils"} <= set(fields["Conflicts"].split(", "))
     assert (
@@ -139,6 +140,21 @@ def test_rpm_build_has_the_dependencies_and_files(tree: Path, monkeypatch: pytes
     assert "/etc/apt" not in said("rpm", "-qpl", *target.glob("*.noarch.rpm"))
     assert "sbd" in said("rpm", "-qp", "--suggests", node).split()
     assert said("rpm", "-qpc", node) == NODE_SETTINGS
+
+
+@needs_rpm
+def test_tools_rpm_satisfies_every_dependency_on_the_packages_that_it_replaces(
+    tree: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    isa = said("rpm", "--eval", "%{_isa}").strip()
+    compiled = ["corosync >= 3.0", "pacemaker >= 2.1.0", "pacemaker-cli >= 2.1.0", "pcmk-cluster-manager >= 2.1.0"]
+    needed = [*compiled, *(one.replace(" ", f"{isa} ", 1) for one in compiled), "pacemaker-ticket-support >= 2.0"]
+    header = f"Name: dependent\nVersion: 1\nRelease: 1\nSummary: s\nLicense: MIT\nRequires: {', '.join(needed)}\n"
+    (tmp_path / "dependent.spec").write_text(f"{header}%description\n%files\n")
+    said("rpmbuild", "-bb", "--define", f"_topdir {tmp_path}", tmp_path / "dependent.spec")
+    packages = [*tmp_path.glob("RPMS/*/*.rpm"), *build(tree, "rpm", monkeypatch).glob("hashell-tools-*.rpm")]
+    trial = subprocess.run(["rpm", "--dbpath", tmp_path / "db", "-i", "--test", *packages], capture_output=True)
+    assert set(re.findall(rb"is needed by (\S+?)-\d", trial.stderr)) == {b"hashell-tools"}, trial.stderr
 
 
 def test_missing_build_tools_are_reported_together(

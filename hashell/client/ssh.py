@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import pwd
 import re
-import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -27,6 +26,12 @@ _RESET = "delete the file, and run: hashell cluster ssh-user USER"
 # Gives a command the directory and programs of a root login. Enterprise Linux omits /usr/local from sudo's PATH.
 _AS_ROOT = "cd; PATH=$PATH:/usr/local/sbin:/usr/local/bin; "
 _OUTPUT_MARK = "hashell-output-begins"
+# The bytes that fish or csh interpret even between single quotes, or that depend on the locale.
+_UNSAFE_BYTE = re.compile(rb"['\\!]|[^ -~]")
+_DECODED = '"$(printf %b "$1")"'
+_RUN_WITH_SUDO = f"exec sudo -n -H sh -c {_DECODED}"
+# Commands from users may rely on bash if that is the login shell. It has already read its startup files.
+_RUN_DIRECTLY = f'case $SHELL in */bash) exec "$SHELL" --norc -c {_DECODED};; esac; exec sh -c {_DECODED}'
 
 
 @dataclass(frozen=True)
@@ -123,8 +128,13 @@ class Login:
         return self.user not in ("", "root")
 
     def wrap(self, command: str) -> str:
-        """Return the shell command with which this user runs `command` as root."""
-        return f"sudo -n -H sh -c {shlex.quote(_AS_ROOT + command)}" if self.needs_sudo else command
+        """Return the line with which this user runs a POSIX shell command as root, whatever the login shell is.
+
+        The command is decoded before sudo runs, so that sudo's log shows it as it was given.
+        """
+        runner, prefix = (_RUN_WITH_SUDO, _AS_ROOT) if self.needs_sudo else (_RUN_DIRECTLY, "")
+        encoded = _UNSAFE_BYTE.sub(lambda byte: b"\\0%03o" % ord(byte[0]), os.fsencode(prefix + command))
+        return f"exec sh -c '{runner}' sh '{encoded.decode()}'"
 
     def build_argv(self, command: str, options: Sequence[str]) -> list[str]:
         """Return the ssh command line that runs a shell command without any prompt. Raises HashellError."""

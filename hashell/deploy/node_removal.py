@@ -431,9 +431,8 @@ def _locate_keys(host: Host) -> str:
 def _command_for_host(host: Host, command: str) -> str:
     if host.local:
         return command
-    if host.login.needs_sudo:  # only root's shell can expand a pattern in a private directory
-        return f'echo "{command}" | {host.login.format_command("sh")}'
-    return host.login.format_command(f'"{command}"')
+    # Only root can expand a pattern in a private directory, and some login shells refuse one that matches nothing.
+    return f'echo "{command}" | {host.login.format_command("sh")}'
 
 
 def _delete_files(host: Host, _tell: ProgressCallback) -> None:

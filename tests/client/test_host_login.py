@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import fcntl
 import os
+import shlex
+import shutil
 from pathlib import Path
 
 import pytest
@@ -22,13 +24,51 @@ def fake_programs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """
     scripts = {
         "ssh": 'while [ "$1" != -- ]; do shift; done; printf "Authorized\\nuse only"; '
-        '[ "$2" = menu ] || LOGIN=$2 exec sh -c "$3"',
+        '[ "$2" = menu ] || LOGIN=$2 exec "$SHELL" -c "$3"',
         "sudo": '[ "$LOGIN" = admin@h ] || { echo refused >&2; exit 1; }; shift 2; VIA=sudo exec "$@"',
     }
     for name, text in scripts.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
         (tmp_path / name).chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setenv("SHELL", "/bin/sh")
+    monkeypatch.setenv("HOME", str(tmp_path))
+
+
+@pytest.fixture(params=["sh", "bash", "zsh", "fish", "tcsh"])
+def login_shell(request: pytest.FixtureRequest, fake_programs: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give all logins each of the real shells in turn."""
+    monkeypatch.setenv("SHELL", shutil.which(request.param) or pytest.skip(f"{request.param} is not installed"))
+    Path(os.environ["HOME"], ".tcshrc").write_text("set backslash_quote\n")
+
+
+@pytest.mark.usefixtures("login_shell")
+@pytest.mark.parametrize("word", ["root@h", "admin@h"])
+def test_any_login_shell_passes_on_the_script_its_input_and_its_exit_code(word: str) -> None:
+    text = bytes(range(1, 256)) + "\\\\ \\' \\c \\0101 !! !$ %s '7 \n\n Büro".encode()
+    script = f"printf %s {shlex.quote(os.fsdecode(text))}\nfor one in /no/match*; do cat; echo $one >&2; done\nexit 3"
+    result = parse_ssh_host(word).run(script, b"\0data")
+    assert (result.returncode, result.stdout, result.stderr) == (3, text + b"\0data", b"/no/match*\n")
+
+
+@pytest.mark.usefixtures("login_shell")
+def test_any_login_shell_holds_the_lock_until_its_input_ends(tmp_path: Path) -> None:
+    path = tmp_path / "lock"
+    with path.open("w") as file:
+        with lock_node_list(print, [parse_ssh_host("root@h")], str(path)), pytest.raises(BlockingIOError):
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+@pytest.mark.usefixtures("login_shell")
+def test_any_login_shell_relays_a_command_to_another_host() -> None:
+    onward = parse_ssh_host("admin@h").login.build_argv("printf %s 'a\\\\b!\n'", ())
+    assert parse_ssh_host("h").run(shlex.join(onward)).stdout.endswith(b"a\\\\b!\n")
+
+
+def test_a_command_for_a_bash_login_may_use_its_syntax(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SHELL", "/bin/bash")
+    assert parse_ssh_host("h").run("[[ a ]] && echo {a,b}").stdout == b"a b\n"
 
 
 @pytest.mark.parametrize(("word", "via"), [("h", ""), ("root@h", ""), ("admin@h", "sudo")])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pwd
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -36,12 +37,13 @@ def test_host_gets_the_named_or_else_the_stored_user(
     stored: Path, word: str, destination: str, needs_sudo: bool
 ) -> None:
     *_, target, command = parse_ssh_host(word).login.build_argv("true", ())
-    assert (target, command.startswith("sudo ")) == (destination, needs_sudo)
+    assert (target, " sudo " in command) == (destination, needs_sudo)
 
 
 def test_other_callers_keep_their_own_login(stored: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    assert choose_login("n").build_argv("true", ()) == ["ssh", "-o", "BatchMode=yes", "--", "n", "true"]
+    *words, command = choose_login("n").build_argv("true", ())
+    assert words == ["ssh", "-o", "BatchMode=yes", "--", "n"] and "sudo" not in command
 
 
 @pytest.mark.parametrize("is_directory", [False, True])
@@ -95,8 +97,12 @@ def test_each_failure_has_its_remedy(error: str, remedy: str) -> None:
     assert remedy in Login("n", "admin").suggest_remedy(error)
 
 
-def test_own_commands_in_the_log_of_sudo_are_no_evidence_of_a_failure() -> None:
-    own = Login("n", "admin").wrap("systemctl is-failed nginx").removeprefix("sudo -n -H ")
+def test_own_commands_in_the_log_of_sudo_are_no_evidence_of_a_failure(tmp_path: Path) -> None:
+    (tmp_path / "sudo").write_text("#!/bin/sh\necho \"$3 $4 '$5'\"\n")
+    (tmp_path / "sudo").chmod(0o755)
+    line = Login("n", "admin").wrap("systemctl is-failed 'nginx'")
+    own = subprocess.check_output(line, shell=True, text=True, env={"PATH": f"{tmp_path}:{os.defpath}"}).strip()
+    assert "systemctl is-failed 'nginx'" in own
     lines = [
         LogLine(1.0, "n", f"sudo[7]: admin : USER=root ; COMMAND=/usr/bin/{command}")
         for command in (own, "systemctl stop nginx")

@@ -46,7 +46,8 @@ def test_leftovers_on_a_removed_host_are_reported_with_cleanup_commands() -> Non
     node_removal._warn_about_leftovers(Machine("node3", NodeSettings()), ["node1", "node2"], told.append)
     passwords, keys = told
     assert passwords.text() == "node3 still has old configurations, which may contain passwords"
-    assert 'ssh node3 "rm -rf /var/lib/pacemaker/cib-* /var/lib/pacemaker/pengine' in passwords.remedy()
+    assert 'echo "rm -rf /var/lib/pacemaker/cib-* /var/lib/pacemaker/pengine' in passwords.remedy()
+    assert passwords.remedy().endswith('" | ssh node3 sh')
     assert keys.text() == "root on node1 node2 still has ssh access to node3, which has left the cluster"
     assert "sed -i -E '/ root@(node1|node2)$/d'" in keys.remedy()
 

@@ -86,7 +86,7 @@ def test_four_nodes_shrink_to_two_while_the_client_is_served(lab: None) -> None:
         remove = ("cluster", "remove", "-y", "node4", "node3")
         one.write("/opt/killing/ssh", KILLING_SSH)
         one.run("chmod", "755", "/opt/killing/ssh", check=True)
-        killing = f"PATH=/opt/killing:$PATH KILL_AFTER='node4 {mark_output('hashell -y cluster stop')}'"
+        killing = f"PATH=/opt/killing:$PATH KILL_AFTER='-- node4 *{mark_output('hashell -y cluster stop')}'"
         assert one.run("sh", "-c", f"{killing} hashell {' '.join(remove)}; exit $?", timeout=400).returncode == 137
         shell(one, *remove)
         online(one, "node1", "node2")

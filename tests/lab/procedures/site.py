@@ -52,9 +52,9 @@ stop) while mountpoint -q /srv/data; do umount /srv/data || sleep 0.1; done ;;
 monitor) mountpoint -q /srv/data || exit 7 ;;
 esac
 """
-#: Runs a command over ssh, and then kills the caller if the command contains $KILL_AFTER.
+#: Runs a command over ssh, and then kills the caller if the command contains the pattern $KILL_AFTER.
 KILLING_SSH = """#!/bin/sh
-case "$*" in *"$KILL_AFTER"*) /usr/bin/ssh "$@"; kill -9 $PPID; exit ;; esac
+case "$*" in *$KILL_AFTER*) /usr/bin/ssh "$@"; kill -9 $PPID; exit ;; esac
 exec /usr/bin/ssh "$@"
 """
 

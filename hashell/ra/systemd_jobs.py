@@ -107,23 +107,51 @@ class UnitJobs:
         """Wait until a unit has stopped, and describe its failure. Raises BusError and BusLost.
 
         Return "" if a job has stopped it. Such a job comes from an administrator, a package upgrade or a shutdown, and
-        a start may follow after any time.
+        a start may follow after any time. The exception is the job that follows the death of a `BindsTo=` dependency.
         """
-        path = await self._load(unit)
-        watch = _UnitWatch(path, await self._property(path, "Id"), asyncio.Event())
-        self._watches.append(watch)
+        changed = asyncio.Event()
+        paths = await self._list_bound(await self._load(unit))
+        watches = [_UnitWatch(path, await self._property(path, "Id"), changed) for path in paths]
+        own, *dependencies = watches
+        self._watches += watches
         try:
-            await self._bus.add_match(f"{_UNIT_CHANGED},path='{path}'")
+            for path in paths:
+                await self._bus.add_match(f"{_UNIT_CHANGED},path='{path}'")
+            cause = ""
             while True:
-                watch.changed.clear()
-                state = await self._property(path, "ActiveState")
+                changed.clear()
+                state = await self._read_state_without_job(own)
                 if state in _RUNNING:
-                    watch.has_job_ended &= watch.changed.is_set()  # a signal may have overtaken the reply
-                elif state not in _CHANGING and not await self._has_job(path):
-                    return "" if watch.has_job_ended else f"unit {unit} is {state}"
-                await watch.changed.wait()
+                    cause = ""
+                # The cause is kept, because systemd may restart the dependency before the unit has stopped.
+                for dependency in dependencies:
+                    is_down = await self._read_state_without_job(dependency) not in ("", *_RUNNING)
+                    if is_down and not dependency.has_job_ended:
+                        cause = f"unit {unit} is bound to {dependency.name}, which has stopped"
+                if state not in ("", *_RUNNING, *_CHANGING):
+                    return cause if own.has_job_ended else f"unit {unit} is {state}"
+                await changed.wait()
         finally:
-            self._watches.remove(watch)
+            for watch in watches:
+                self._watches.remove(watch)
+
+    async def _list_bound(self, path: str) -> list[str]:
+        """Return a unit's object path, followed by those of its direct and indirect `BindsTo=` dependencies."""
+        paths = [path]
+        for dependent in paths:
+            bound = [await self._load(name) for name in await self._property(dependent, "BindsTo")]
+            paths += [each for each in bound if each not in paths]
+        return paths
+
+    async def _read_state_without_job(self, watch: _UnitWatch) -> str:
+        """Return a watched unit's ActiveState, or "" while it has a job. Forget the jobs that have left it running."""
+        state = str(await self._property(watch.path, "ActiveState"))
+        if state in _RUNNING:
+            watch.has_job_ended &= watch.changed.is_set()  # a signal may have overtaken the reply
+        if await self._has_job(watch.path):
+            return ""
+        # The state may be one from the middle of a restart whose job has ended since.
+        return state if state == await self._property(watch.path, "ActiveState") else ""
 
     async def is_up(self, unit: str) -> bool:
         """Return whether a unit is running or still changing its state. Raises BusError and BusLost."""

@@ -4,7 +4,7 @@
 
 Units are named after what they do: `good`, `bad` (start fails), `slow` (is activating for ever), `stuck` (stops never),
 `killed` (has been), `masked`, `refused` (no permission), `immortal` (its process survives a stop), `sshd` (leaves its
-children on purpose); anything else is not found.
+children on purpose), `bound` (to `link`, which is bound to `good`); anything else is not found.
 """
 
 from __future__ import annotations
@@ -17,8 +17,10 @@ from hashell.ra.dbus_library import Message, MessageBus, MessageType, Variant
 
 SERVICE = "org.freedesktop.systemd1"
 MANAGER = f"{SERVICE}.Manager"
-KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd", "skipped", "asserting")
-REQUIRES = {"sshd": ["killed.service"], "crashed": ["sshd.service"]}
+KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd", "skipped", "asserting",
+         "bound", "link")  # fmt: skip
+REQUIRES = {"sshd": ["killed.service"], "crashed": ["sshd.service"], "bound": ["link.service"],
+            "link": ["good.service", "bound.service"]}  # fmt: skip
 FAILED = {"killed": "signal", "crashed": "signal", "unconfigured": "resources"}
 
 

@@ -256,8 +256,8 @@ async def test_unusable_paths_are_named_with_their_errors(agents: SystemdClass):
 @pytest.fixture
 async def set_state(machine: Machine) -> AsyncIterator[Callable[..., Awaitable[object]]]:
     bus, service = SystemBus(address=machine.address), "org.freedesktop.systemd1"
-    yield lambda state, has_job=False: bus.call(
-        service, "/org/freedesktop/systemd1", f"{service}.Manager", "SetState", "ssb", "good", state, has_job
+    yield lambda state, has_job=False, unit="good": bus.call(
+        service, "/org/freedesktop/systemd1", f"{service}.Manager", "SetState", "ssb", unit, state, has_job
     )
     await bus.close()
 
@@ -282,3 +282,36 @@ async def test_watch_ends_without_a_failure_after_a_stop_job(agents: SystemdClas
     await agents.run(job("good", "monitor"))
     await agents.run(job("good", "stop"))
     assert await asyncio.wait_for(watch, 30) == ""
+
+
+@needs_bus
+@pytest.mark.parametrize(
+    ("steps", "is_failure"),
+    [
+        pytest.param(["failed"], True, id="crash"),
+        pytest.param(["inactive"], True, id="clean exit"),
+        pytest.param(["reload", "inactive"], True, id="exit after a reload"),
+        pytest.param(["activating", "active"], True, id="crash with a restart"),
+        pytest.param(["stop"], False, id="stop job"),
+        pytest.param([], False, id="stop of the dependent alone"),
+    ],
+)
+async def test_watch_reports_a_stop_job_only_after_the_death_of_a_dependency(
+    agents: SystemdClass, set_state, steps: list[str], is_failure: bool
+):
+    async def let_watch_look() -> None:
+        for _ in range(10):  # The bus answers in order, so this outlasts one round of the watch's calls.
+            await agents.is_up(agent)
+
+    agent = job("bound", "start").agent
+    for unit in ("good", "link", "bound"):
+        await agents.run(job(unit, "start"))
+    watch = asyncio.create_task(agents.wait_for_failure(agent))
+    await let_watch_look()
+    await set_state("deactivating", True, "bound")
+    for step in steps:
+        await (agents.run(job("good", step)) if step in ("stop", "reload") else set_state(step))
+        await let_watch_look()
+    await set_state("deactivating", False, "bound")
+    await agents.run(job("bound", "stop"))
+    assert ("good.service" in await asyncio.wait_for(watch, 30)) == is_failure

@@ -23,6 +23,7 @@ REACTION = 1.5
 AGENTS = {
     "unit": "systemd:nginx",
     "restarting": "systemd:restarting",
+    "bound": "systemd:bound",
     "ocf": "ocf:heartbeat:nginx",
     "ip": f"ocf:heartbeat:IPaddr2 params ip={ADDRESS} cidr_netmask=24",
     "ip6": f"ocf:heartbeat:IPaddr2 params ip={ADDRESS6} cidr_netmask=64 nic=eth0",
@@ -124,6 +125,19 @@ def test_restart_by_systemd_is_no_failure(node: Node) -> None:
     with node.running("restarting"):
         node.expect_no_failure("systemctl kill -s KILL restarting; sleep 1")
         assert node.shell("systemctl show --value -p NRestarts restarting").strip() == "1"
+
+
+@pytest.mark.parametrize(("ordering", "restart"), [("After=base.service", "no"), ("", "no"), ("", "always")])
+def test_death_of_a_bound_dependency_is_noticed_but_not_its_stop(node: Node, ordering: str, restart: str) -> None:
+    service = "[Service]\nExecStart=sleep 1000\n"
+    node.host.write("/etc/systemd/system/base.service", f"{service}Restart={restart}\nRestartSec=5\n")
+    node.host.write("/etc/systemd/system/bound.service", f"[Unit]\nBindsTo=base.service\n{ordering}\n{service}")
+    node.shell("systemctl daemon-reload; systemctl reset-failed")
+    with node.running("bound"):
+        node.expect_no_failure("systemctl restart base")
+        node.expect_failure("systemctl kill -s KILL base")
+        node.expect_failure("systemctl kill -s TERM base")
+        node.expect_no_failure("systemctl stop base; sleep 1; systemctl start bound")
 
 
 def test_ocf_nginx_survives_harmless_changes_and_its_crash_is_noticed(node: Node) -> None:

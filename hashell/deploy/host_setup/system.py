@@ -7,13 +7,12 @@ import shlex
 import subprocess
 import sys
 import tarfile
-from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
+from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
@@ -32,8 +31,6 @@ _DROP_IN_UNITS = {"sbd": "sbd.service", "booth": "booth@.service", "corosync": "
            "pacemaker": "pacemaker.service"}  # fmt: skip
 # Shell condition: systemd is running and hashelld.service is installed.
 _UNIT_INSTALLED = f"test -d /run/systemd/system && systemctl cat {UNIT} >/dev/null 2>&1"
-# Prints whether each cluster unit is enabled at boot.
-_BOOT_STATE = f"for one in {UNIT} pacemaker corosync; do systemctl is-enabled $one; done"
 _NEEDS_UNIT = f"test -d /run/systemd/system && ! {{ {_UNIT_INSTALLED}; }}"
 _HAS_FIREWALLD = "command -v firewall-cmd >/dev/null && firewall-cmd --state >/dev/null 2>&1"
 _FIREWALL = (
@@ -262,26 +259,23 @@ def enable_running(progress: ProgressCallback, host: Host) -> None:
         )
 
 
-def set_at_boot(progress: ProgressCallback, hosts: Sequence[Host], *, wanted: bool) -> None:
-    """Enable or disable starting the cluster at boot on `hosts`. Raises HashellError."""
+def set_unit_at_boot(host: Host, *, wanted: bool) -> bool:
+    """Enable or disable hashelld.service, and return whether the host has it. Raises HashellError.
+
+    This also installs the systemd files that a pip installation lacks.
+    """
     verb = "enable" if wanted else "disable"
-    for host in hosts:
-        before = host.run(_BOOT_STATE).stdout
-        there = host.run(_UNIT_INSTALLED).returncode == 0
-        if not there and wanted:
-            _write_node_unit(host)
-        elif there and host.run(f"test -e /usr/lib/systemd/system-generators/{GENERATOR}").returncode:
-            _write_generator(host)
-            _exempt_from_needrestart(host)
-        if there or wanted:
-            result = host.run(f"systemctl daemon-reload && systemctl {verb} {UNIT}")
-            if result.returncode:
-                raise _systemctl_error(host, verb, result.stderr)
-        if wanted:
-            enable_at_boot(progress, host)
-        if host.run(_BOOT_STATE).stdout != before:
-            mark_changed(progress)
-        note(progress, f"{host.name}: the cluster will {'' if wanted else 'not '}start at boot")
+    if host.run(_UNIT_INSTALLED).returncode:
+        if not wanted:
+            return False
+        _write_node_unit(host)
+    elif host.run(f"test -e /usr/lib/systemd/system-generators/{GENERATOR}").returncode:
+        _write_generator(host)
+        _exempt_from_needrestart(host)
+    result = host.run(f"systemctl daemon-reload && systemctl {verb} {UNIT}")
+    if result.returncode:
+        raise _systemctl_error(host, verb, result.stderr)
+    return True
 
 
 def _systemctl_error(host: Host, verb: str, said: bytes) -> HashellError:

@@ -12,7 +12,8 @@ from collections.abc import Mapping, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.deploy.host_setup.system import GENERATOR, NODE_SECONDS
+from hashell.deploy.host_setup.system import GENERATOR, NODE_SECONDS, enable_at_boot, set_unit_at_boot
+from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.lightclass import dataclass, replace
 
@@ -36,6 +37,7 @@ STACKS = {stack.name: stack for stack in (HASHELL, PACEMAKER)}
 # Corosync's quorum device client. If enabled, it also starts Corosync at boot; hashell needs neither.
 QDEVICE = "corosync-qdevice"
 _UNITS = (*HASHELL.units, *PACEMAKER.units, QDEVICE)
+_SHOW_UNITS = f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}"
 
 
 def other_than(stack: Stack) -> Stack:
@@ -52,33 +54,35 @@ class Services:
     @property
     def stack(self) -> Stack | None:
         """The cluster stack (hashell or Pacemaker) that is running, starting or stopping on the host, if any."""
-        return next((stack for stack in STACKS.values() if self._is_active(stack.units[-1])), None)
+        return next((stack for stack in STACKS.values() if self.is_active(stack.units[-1])), None)
 
     @property
     def starting(self) -> Stack | None:
         """The cluster stack (hashell or Pacemaker) that is enabled at boot on the host, if any."""
         return next((stack for stack in STACKS.values() if self.at_boot.issuperset(stack.units)), None)
 
-    def _is_active(self, unit: str) -> bool:
+    def is_active(self, unit: str) -> bool:
+        """Return whether a unit is running, starting or stopping, other than as a proxy for hashelld."""
         return self.states.get(unit, "") not in _STOPPED_STATES
 
     def runs_exclusively(self, stack: Stack) -> bool:
         """Return whether the given cluster stack is running and enabled at boot, while the other one is neither."""
         others = (QDEVICE, *PACEMAKER.units) if stack is HASHELL else HASHELL.units
-        return all(self._is_active(unit) for unit in stack.units) and not any(
-            self._is_active(unit) or unit in self.at_boot for unit in others
+        return all(self.is_active(unit) for unit in stack.units) and not any(
+            self.is_active(unit) or unit in self.at_boot for unit in others
         ) and self.at_boot.issuperset(stack.units)  # fmt: skip
 
 
 def query_units(host: Host) -> Services:
     """Query the state of the cluster units. Raises HashellError if the host is unreachable or has no systemd."""
-    result = run_serialized(
-        host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}"
-    )
+    return _check_units(host, run_serialized(host, _SHOW_UNITS))
+
+
+def _check_units(host: Host, result: subprocess.CompletedProcess[bytes]) -> Services:
     if result.returncode:
         raise failed(
             f"{host.name}: cannot query the cluster's systemd units: {last_line(result.stderr)}",
-            "rolling operations require systemd",
+            "this operation requires systemd",
             reason="systemd-required",
         )
     return parse_units(result.stdout.decode("utf-8", "replace"))
@@ -95,6 +99,35 @@ def parse_units(said: str) -> Services:
         if values.get("UnitFileState") == "enabled":
             at_boot.add(unit)
     return Services(states, frozenset(at_boot))
+
+
+def set_at_boot(progress: ProgressCallback, host: Host, *, wanted: bool) -> None:
+    """Enable or disable the start of a host's cluster stack at boot. Raises HashellError.
+
+    Pacemaker is enabled where it is running, and hashelld everywhere else. Both are disabled, because Pacemaker would
+    otherwise start in place of hashelld.
+    """
+    query = f"test ! -d /run/systemd/system || {_SHOW_UNITS}"
+    before = _check_units(host, host.run(query))
+    has_pacemaker = before.is_active("pacemaker")
+    if wanted and before.stack is PACEMAKER:
+        _run_parts(host, [_enable_script(host, PACEMAKER)])
+    elif wanted:
+        set_unit_at_boot(host, wanted=True)
+        enable_at_boot(progress, host)
+        if has_pacemaker:  # on hashelld's ring
+            _run_parts(host, [_Part("systemctl enable --quiet pacemaker 2>&1", "cannot enable Pacemaker at boot")])
+    else:
+        has_hashelld = set_unit_at_boot(host, wanted=False)
+        units = " ".join(sorted(before.at_boot))
+        # Corosync without Pacemaker is the administrator's choice of a ring for hashelld, which must not get lost.
+        if units and (has_pacemaker or "pacemaker" in before.at_boot or not has_hashelld):
+            _run_parts(host, [_Part(f"systemctl disable --quiet {units} 2>&1", f"cannot disable {units}")])
+    after = _check_units(host, host.run(query))
+    if after.at_boot != before.at_boot:
+        mark_changed(progress)
+    enabled = f" (enabled: {', '.join(sorted(after.at_boot))})" if after.at_boot else ""
+    note(progress, f"{host.name}: the cluster will {'' if wanted else 'not '}start at boot{enabled}")
 
 
 def stop(host: Host) -> None:

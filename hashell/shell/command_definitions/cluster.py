@@ -59,7 +59,8 @@ def _setup_commands() -> tuple[Command, ...]:
                 "rename NAME\n\nUpdates corosync.conf on all nodes and the cluster-name property.",
                 example="rename office", needs="cluster", crmsh="same", changes_hosts=True),
         Command("enable", "cluster.lifecycle:enable", "start the cluster services at boot", (nodes,),
-                "enable [--all|NODE…]\n\nThe default is the local node. Requires systemd.",
+                "enable [--all|NODE…]\n\nThe default is the local node. Requires systemd. Enables Pacemaker and "
+                "Corosync\non a node that is running Pacemaker, and hashelld on any other.",
                 example="enable --all", needs="machine", crmsh="same", options=(options.ALL,), changes_hosts=True),
         Command("disable", "cluster.lifecycle:disable", "do not start the cluster services at boot", (nodes,),
                 "disable [--all|NODE…]", example="disable --all", needs="machine", crmsh="same",

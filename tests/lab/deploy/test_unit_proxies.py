@@ -100,10 +100,31 @@ def test_starting_booth_leaves_the_node_running(node):
     assert read_pid(node) == before
 
 
+def set_at_boot(host, verb):
+    """Run `cluster enable` or `disable`, and return the units that then start at boot."""
+    shell(host, "cluster", verb)
+    return {unit for unit in UNITS if host.run("systemctl", "is-enabled", unit).stdout.strip() == "enabled"}
+
+
+def test_disable_leaves_no_pacemaker_to_start_in_place_of_hashelld(node):
+    run(node, "systemctl enable corosync pacemaker")
+    assert set_at_boot(node, "disable") == set()
+    assert set_at_boot(node, "enable") == {"hashelld"}
+    wait_running(node)
+
+
+def test_disable_keeps_the_choice_of_corosync_as_the_ring(node):
+    run(node, "systemctl enable corosync")
+    assert set_at_boot(node, "disable") == {"corosync"}
+    assert set_at_boot(node, "enable") == {"hashelld"}
+
+
 def test_the_node_can_be_returned_to_pacemaker(node):
     run(node, "systemctl disable --now hashelld && systemctl enable --now corosync pacemaker")
     wait_for("pacemakerd", lambda: node.run("pgrep", "-x", "pacemakerd").stdout, 30)
     assert read_pid(node) == "0"
+    assert set_at_boot(node, "disable") == set()
+    assert set_at_boot(node, "enable") == {"corosync", "pacemaker"}
     run(node, "systemctl disable --now pacemaker corosync && systemctl enable --now hashelld")
     wait_running(node)
 

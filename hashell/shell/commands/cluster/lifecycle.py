@@ -15,9 +15,9 @@ from hashell.client.remote_node import own_remote_node
 from hashell.client.sources import LiveSource, is_running
 from hashell.client.voters import nodes_to_ask
 from hashell.deploy import node_control
-from hashell.deploy.host_setup.system import set_at_boot
 from hashell.deploy.peer_cib import fetch_peer_cib
 from hashell.deploy.remote_nodes import connection_resource
+from hashell.deploy.rolling_upgrade.stack_control import set_at_boot
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
@@ -503,7 +503,8 @@ def _set_autostart(session: Session, words: Arguments, verb: str) -> ExitCode:
             "start them by hand: cluster start --embedded",
             reason="unsupported-on-embedded",
         )
-    set_at_boot(session.tell, hosts, wanted=verb == "enable")
+    for host in hosts:
+        set_at_boot(session.tell, host, wanted=verb == "enable")
     return ExitCode.OK
 
 

@@ -79,11 +79,6 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because every request goes through `open_cib`."""
-    return ()
-
-
 async def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
     with Output("cibadmin", words, given) as out:

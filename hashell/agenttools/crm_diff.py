@@ -17,11 +17,6 @@ from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 def _parse(words: list[str]) -> argparse.Namespace:
     options = Options("crm_diff", "Compare two CIB files, or apply a patch to one.")
     options.value("-o", "--original", text="read the original CIB from this file")

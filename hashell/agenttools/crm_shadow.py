@@ -63,11 +63,6 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because CIB_file takes the place of the cluster, and CIB_user applies to it."""
-    return ()
-
-
 def run(settings: NodeSettings, words: list[str]) -> int:
     given = _parse(words)
     with Output(_TOOL, words, given) as out:

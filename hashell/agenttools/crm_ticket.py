@@ -74,11 +74,6 @@ def _parse(words: list[str]) -> argparse.Namespace:
     return given
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because every request goes through `open_cib`."""
-    return ()
-
-
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_ticket` and return the exit code. Raises IpcError or TimeoutError if the CIB manager is unavailable."""
     given = _parse(words)

@@ -27,11 +27,6 @@ from hashell.status.time_formats import host_now
 _STATE_PROBLEMS = ("failed", "fencing", "multiple", "no-quorum", "orphan", "threshold", "unclean")
 
 
-def list_ignored_variables(words: list[str]) -> tuple[str, ...]:
-    """Return no variable, because this tool never changes the cluster."""
-    return ()
-
-
 async def run(settings: NodeSettings, words: list[str]) -> int:
     options = Options("crm_verify", "Check a configuration. The exit code is 78 if it has errors or warnings.")
     options.command("-L", "--live-check", text="check the cluster's configuration")

@@ -1,7 +1,7 @@
 """The guard that keeps a tool from making a change that ignores CIB_file, CIB_shadow or CIB_user.
 
-Each tool's module defines `list_ignored_variables(words)`, which returns the variables that a change made by this call
-would ignore. A tool without that function is assumed to ignore them all, unless it is listed as read-only.
+A tool's module defines `list_ignored_variables(words)`, which returns the variables that a change made by this call
+would ignore. A tool without that function is assumed to ignore them all, unless it is listed here.
 """
 
 from __future__ import annotations
@@ -15,7 +15,9 @@ from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import CIB_VARIABLES
 
-_READ_ONLY_TOOLS = ("crm_error", "crm_mon", "crm_rule", "crmadmin", "iso8601", "pacemakerd")
+_READ_ONLY = ("crm_diff", "crm_error", "crm_mon", "crm_rule", "crm_verify", "crmadmin", "iso8601", "pacemakerd")
+# These apply all variables to every change.
+_CIB_CLIENTS = ("cibadmin", "crm_shadow", "crm_ticket")
 
 
 def check_environment(settings: NodeSettings, tool: ModuleType | None, words: list[str]) -> None:
@@ -23,7 +25,7 @@ def check_environment(settings: NodeSettings, tool: ModuleType | None, words: li
     ignored = [name for name in CIB_VARIABLES if os.environ.get(name)]
     if not ignored or (tool is not None and words in (["--help"], ["--help-all"], ["--version"])):
         return
-    if tool is not None and tool.__name__.rpartition(".")[2] in _READ_ONLY_TOOLS:
+    if tool is not None and tool.__name__.rpartition(".")[2] in (*_READ_ONLY, *_CIB_CLIENTS):
         return
     if list_ignored := getattr(tool, "list_ignored_variables", None):
         ignored = [name for name in list_ignored(words) if name in ignored]

@@ -59,7 +59,7 @@ class Snapshot:
         """
         self._hosts = hosts
         self._further = further or {}
-        self._files = {host.name: [(path, _read(host, path)) for path in self._modes(host)] for host in hosts}
+        self._files = {host.name: [(path, host.read_optional(path)) for path in self._modes(host)] for host in hosts}
         self._states = {host.name: _cib_directories(host) for host in hosts}
         self._at_boot = {host.name: _enabled_units(host) for host in hosts}
 
@@ -104,7 +104,7 @@ class Snapshot:
         for path, data in self._files[host.name]:
             if data is None:
                 host.run(f"rm -f -- {shlex.quote(str(path))}")
-            elif data != _read(host, path):
+            elif data != host.read_optional(path):
                 host.write(path, data, self._modes(host)[path])
         if ended and (host.settings.corosync_conf, None) in self._files[host.name]:
             host.run(f"{RELEASE_UNITS}; systemctl daemon-reload")
@@ -139,12 +139,6 @@ def _enabled_units(host: Host) -> set[str]:
         "systemctl is-enabled $one 2>/dev/null | grep -q ^enabled && echo $one; done"
     )
     return set(found.stdout.decode().split())
-
-
-def _read(host: Host, path: Path) -> bytes | None:
-    """Return the contents of a file on `host`, or None if it cannot be read. Raises HashellError."""
-    result = host.run(f"cat -- {shlex.quote(str(path))}")
-    return None if result.returncode else result.stdout
 
 
 def _cib_directories(host: Host) -> list[str]:

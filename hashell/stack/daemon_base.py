@@ -38,7 +38,7 @@ from hashell.stack.process_setup import log_level
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.ipc.client import IpcError
-from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
+from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request, refuse_with_ack
 from hashell.stack.wire.pacemaker.unix_accounts import create_user_quotas
 
 if TYPE_CHECKING:
@@ -323,8 +323,7 @@ class Daemon(Generic[Core]):
         This default acknowledges only requests that have a `crm_task` attribute. A daemon with another message format
         must override it.
         """
-        if request.element.get("crm_task"):
-            client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)
+        refuse_with_ack(client, request, verdict)
 
     def _opened(self, client: Client) -> None:
         self.clients[client.id], self._waiting[client.id] = client, {}

@@ -9,16 +9,15 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
 from hashell.client.host import Host, local_or_first, map_hosts
-from hashell.deploy.corosync.conf_updates import read_cluster_conf
+from hashell.deploy.corosync.conf_updates import find_cluster_conf
 from hashell.deploy.corosync.conf_validation import list_differing_settings
-from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 
 def detect_conf_drift(hosts: Sequence[Host]) -> Warned | None:
     """Return a warning if a reachable host's corosync.conf differs from the local one. Raises HashellError."""
     own = CorosyncText(local_or_first(hosts).conf())
-    texts = zip(hosts, map_hosts(hosts, _cluster))
+    texts = zip(hosts, map_hosts(hosts, find_cluster_conf))
     others = [host.name for host, text in texts if text is not None and list_differing_settings(own, text)]
     if not others:
         return None
@@ -27,10 +26,3 @@ def detect_conf_drift(hosts: Sequence[Host]) -> Warned | None:
         hint="`corosync diff` shows how they differ; run `corosync push` on the node with the correct file, then "
         "`corosync reload`",
     )
-
-
-def _cluster(host: Host) -> CorosyncText | None:
-    try:
-        return read_cluster_conf(host)
-    except HashellError:
-        return None

@@ -58,6 +58,14 @@ def read_cluster_conf(host: Host) -> CorosyncText | None:
     return parse_configured_cluster(decode_conf(said))
 
 
+def find_cluster_conf(host: Host) -> CorosyncText | None:
+    """Return the host's corosync.conf if the host is reachable and the file defines a cluster."""
+    try:
+        return read_cluster_conf(host)
+    except HashellError:
+        return None
+
+
 def validate_for_hosts(
     progress: ProgressCallback, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = ""
 ) -> str:

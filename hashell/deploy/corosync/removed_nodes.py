@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from hashell.client.diagnostics import Warned
 from hashell.client.host import Host, all_hosts, map_hosts
-from hashell.deploy.corosync.conf_updates import read_cluster_conf
+from hashell.deploy.corosync.conf_updates import find_cluster_conf
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -25,7 +25,7 @@ def detect_removal(hosts: Sequence[Host]) -> Warned | None:
     if own is None or own.settings.embedded or os.geteuid():
         return None
     others = [replace(host, seconds=_TIMEOUT_SECONDS) for host in hosts if host is not own]
-    found = [text for text in map_hosts(others, _cluster) if text is not None]
+    found = [text for text in map_hosts(others, find_cluster_conf) if text is not None]
     name = CorosyncText(own.conf()).cluster
     if not found or any(text.cluster != name or own.listed_name in text.names() for text in found):
         return None
@@ -43,12 +43,5 @@ def detect_local_removal(environ: dict[str, str]) -> Warned | None:
     """
     try:
         return detect_removal(all_hosts(environ))
-    except HashellError:
-        return None
-
-
-def _cluster(host: Host) -> CorosyncText | None:
-    try:
-        return read_cluster_conf(host)
     except HashellError:
         return None

@@ -132,12 +132,12 @@ def nvpair_text(element: Element, style: Style) -> str:
     return style.pair(name, value)
 
 
-def set_words(element: Element, style: Style, show_id: bool = True) -> list[str]:
+def set_words(element: Element, style: Style) -> list[str]:
     """Render an attribute set as words of crm syntax, without the leading keyword such as `params`."""
     if element.get("id-ref"):
         return [f"$id-ref={element.get('id-ref')}"]
     words = []
-    if show_id and element.get("id") in style.referenced and (element.tag == "utilization" or style.complete):
+    if element.get("id") in style.referenced and (element.tag == "utilization" or style.complete):
         words.append(f"$id={element.get('id')}")
     if _score_of(element):
         words.append(_score_of(element))

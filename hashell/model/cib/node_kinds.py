@@ -18,8 +18,6 @@ from hashell.model.values.scalars import is_true
 
 # Default port of Pacemaker Remote.
 DEFAULT_PORT = "3121"
-# Parameters of a connection resource that specify its endpoint.
-ADDRESS: Final = ("server", "addr", "port")
 _CONTAINERS = ("docker", "podman", "rkt")
 # XPath of all elements that name a remote, guest or bundle node. Bundle nodes appear only in the status.
 REMOTE_NODES_XPATH: Final = (

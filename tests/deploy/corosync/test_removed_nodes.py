@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hashell.client.host import Host
-from hashell.deploy.corosync import removed_nodes
+from hashell.deploy.corosync import conf_updates, removed_nodes
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -45,7 +45,7 @@ ME = Machine("node3", NodeSettings(), local=True, text=ALL)
 
 @pytest.fixture(autouse=True)
 def others(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(removed_nodes, "read_cluster_conf", cluster_of)
+    monkeypatch.setattr(conf_updates, "read_cluster_conf", cluster_of)
     monkeypatch.setattr("os.geteuid", lambda: 0)
 
 

@@ -223,7 +223,7 @@ class PacemakerServer:
         self._on_request = on_request
         self._on_close = on_close
         self._on_connect = on_connect
-        self._on_refused = on_refused or _refuse_with_ack
+        self._on_refused = on_refused or refuse_with_ack
         self._gate = gate
         self._events = itertools.count(1)
         self._long: pcmkframe.SharedPayload | None = None  # the current large payload, shared by its recipients
@@ -398,7 +398,7 @@ class PacemakerServer:
         client.ack(Request(ident, flags, etree.Element("unreadable")), ExitCode.PROTOCOL, tag=tag)
 
 
-def _refuse_with_ack(client: Client, request: Request, verdict: Verdict) -> None:
+def refuse_with_ack(client: Client, request: Request, verdict: Verdict) -> None:
     """Refuse a client's request by replying with an `<ack>` that carries an error code.
 
     A malformed request that names no command (`crm_task`) is ignored, as it would be if it were permitted.

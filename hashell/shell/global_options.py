@@ -76,11 +76,6 @@ To begin:   hashell cluster start --embedded 3     three nodes on this host, no 
 """
 
 
-def option_names() -> list[str]:
-    """Return every spelling of the global options."""
-    return [name for option in GLOBAL_OPTIONS for name in option.names]
-
-
 def parse_options(arguments: list[str]) -> tuple[Options, str, list[str]] | int:
     """Parse the `hashell` command line into (global options, script file, remaining arguments).
 

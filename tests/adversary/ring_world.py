@@ -11,6 +11,7 @@ from hashell.stack.membership.totem.packets import PacketError
 from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.transport.udpu import UdpuTransport
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 MEMBERS = (1, 2, 3)
 GROUP = b"cib\0"
@@ -60,7 +61,7 @@ class World:
         self.net.run(0.2)
 
     def _config(self, node: int) -> RingConfig:
-        simple = RingConfig.simple(node, MEMBERS, token_ms=300)
+        simple = build_ring_config(node, MEMBERS, token_ms=300)
         return RingConfig(simple.totem, simple.votes, {n: (address(n),) for n in MEMBERS}, config_version=5)
 
     def _door(self, node: int) -> UdpuTransport:

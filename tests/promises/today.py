@@ -28,7 +28,7 @@ from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
 from hashell.shell.command_definitions.root import root_level
-from hashell.shell.global_options import option_names
+from hashell.shell.global_options import GLOBAL_OPTIONS
 from hashell.shell.simulate import build_parser as simulate
 from hashell.stack.hashelld import build_parser as hashelld
 from hashell.stack.wire.lrmd.messages import PROTOCOL_VERSION
@@ -79,7 +79,7 @@ def options() -> set[str]:
     parsers: tuple[argparse.ArgumentParser, ...] = (monitor(), simulate(), exporter(), hashelld())
     found = {f"{parser.prog} {name}" for parser in parsers for name in parser._option_string_actions}
     found |= {f"hashell apply {name}" for option in root_level().command("apply").options for name in option.names}
-    return found | {f"hashell {name}" for name in option_names()}
+    return found | {f"hashell {name}" for option in GLOBAL_OPTIONS for name in option.names}
 
 
 def list_python_api() -> set[str]:

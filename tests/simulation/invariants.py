@@ -18,11 +18,11 @@ from hashell.model.operation import Operation, TransitionKey
 from hashell.model.operation.duplicates import read_duplicates
 from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.effects import AskCib, Effect, LogLine, SendPeer
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.pacemaker.envelope import payload
+from tests.simulation.waits import check_waits
 
 if TYPE_CHECKING:
     from tests.simulation.daemons.controller import ControllerProcess

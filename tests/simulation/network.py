@@ -13,6 +13,7 @@ from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
 from hashell.stack.membership.effects import FlushSockets, SendPacket, StoreRingId
 from hashell.stack.membership.state_machine import RingConfig, RingNode
 from hashell.stack.membership.totem.packets import MCAST
+from tests.support.ring_config import build_ring_config
 
 _NEVER = float("inf")
 
@@ -48,7 +49,7 @@ class RingNetwork:
         self.random = random.Random(seed)
         self.now = 0.0
         self.members = members
-        self.config = config or (lambda n: RingConfig.simple(n, members, token_ms=300))
+        self.config = config or (lambda n: build_ring_config(n, members, token_ms=300))
         self.on_effect = on_effect or (lambda node_id, effect: None)
         self.hosts = {n: Host(n) for n in members}
         self.loss = 0.0

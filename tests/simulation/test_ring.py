@@ -6,9 +6,9 @@ import os
 
 import pytest
 
-from hashell.stack.membership.state_machine import RingConfig
 from tests.simulation.network import RingNetwork, converged
 from tests.simulation.ring_scenario import Scenario, run_seed
+from tests.support.ring_config import build_ring_config
 
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "60"))
 CHUNK = 20
@@ -80,7 +80,7 @@ def test_packet_loss_causes_no_new_membership(delay: tuple[float, float], loss: 
     """A message can arrive later than a token timeout: each lost token costs a retransmission interval, and the message
     is requested only after several rotations.
     """
-    net = RingNetwork(seed, (1, 2, 3), lambda n: RingConfig.simple(n, (1, 2, 3), token_ms=1000))
+    net = RingNetwork(seed, (1, 2, 3), lambda n: build_ring_config(n, (1, 2, 3), token_ms=1000))
     net.delay = delay
     for n in net.members:
         net.start(n)
@@ -99,7 +99,7 @@ def test_packet_loss_causes_no_new_membership(delay: tuple[float, float], loss: 
 
 def test_temporary_one_way_link_failure_causes_no_new_membership() -> None:
     """Node 3 cannot receive from node 1, the next token holder, which retransmits what node 3 misses."""
-    net = RingNetwork(4, (1, 2, 3), lambda n: RingConfig.simple(n, (1, 2, 3), token_ms=1000))
+    net = RingNetwork(4, (1, 2, 3), lambda n: build_ring_config(n, (1, 2, 3), token_ms=1000))
     for n in net.members:
         net.start(n)
     assert net.run_until(lambda: converged(net), 30)
@@ -117,7 +117,7 @@ def test_temporary_one_way_link_failure_causes_no_new_membership() -> None:
 def test_node_with_an_incomplete_nodelist_stays_in_the_ring() -> None:
     """The node was off when another was added. The other members retransmit the messages between the two."""
     members = (1, 2, 3, 4)
-    net = RingNetwork(0, members, lambda n: RingConfig.simple(n, members[:3] if n == 2 else members, token_ms=300))
+    net = RingNetwork(0, members, lambda n: build_ring_config(n, members[:3] if n == 2 else members, token_ms=300))
     net.deaf.update({(2, 4): None, (4, 2): None})
     for node_id in (1, 3, 4):
         net.start(node_id)
@@ -131,7 +131,7 @@ def test_node_with_an_incomplete_nodelist_stays_in_the_ring() -> None:
 
 def test_partly_connected_node_is_identified_while_it_tries_to_join() -> None:
     members = (1, 2, 3)
-    net = RingNetwork(0, members, lambda n: RingConfig.simple(n, members, token_ms=300))
+    net = RingNetwork(0, members, lambda n: build_ring_config(n, members, token_ms=300))
     net.deaf.update({(1, 2): None, (2, 1): None})
     for node_id in (2, 3):
         net.start(node_id)

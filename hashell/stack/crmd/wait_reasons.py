@@ -33,14 +33,6 @@ def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> It
         yield from _interlock_waits(ctx, te)
 
 
-def check_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> None:
-    """Raise AssertionError if the DC has work outstanding but cannot name an event that it is waiting for."""
-    if ctx.state in _BUSY_STATES:
-        waits = list_waits(ctx, te, scheduling)
-        explained = any(wait.reason != WaitReason.PENDING_NODE or wait.resources for wait in waits)
-        assert explained, f"the DC is in {ctx.state} without waiting for anything"
-
-
 def redact(wait: Wait, peers: PeerTable) -> Wait:
     """Remove resource and remote node names from a report of what the DC is waiting for, as ACLs may hide them."""
     return replace(wait, operation="", resources=(), nodes=tuple(name for name in wait.nodes if peers.get(name)))

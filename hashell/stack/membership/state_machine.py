@@ -64,12 +64,6 @@ class RingConfig:
     shutdown_timeout: float = 5.0
     voters: tuple[int, ...] = ()  #: the members that only vote
 
-    @classmethod
-    def simple(cls, node_id: int, members: tuple[int, ...], token_ms: int = 1000, **votes: Any) -> RingConfig:
-        """Return Corosync's default Totem and quorum settings for the given nodes, with one vote each."""
-        totem = TotemConfig.derive(node_id, members, token_ms)
-        return cls(totem, VoteConfig(node_id, expected=len(members), node_count=len(members), **votes))
-
 
 class RingNode:
     """The state machine of one ring member. It does no I/O.

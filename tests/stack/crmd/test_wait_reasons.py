@@ -7,7 +7,6 @@ from lxml import etree
 
 from hashell.model.wait_reasons import WAITS, Expiry, Wait, WaitReason, decode_waits
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.wait_reasons import check_waits
 from hashell.stack.wire.pacemaker.envelope import Envelope
 from hashell.status.dashboard.dc_waits import wait_notices, wait_problems
 from hashell.status.why.dc_waits import add_waits
@@ -15,6 +14,7 @@ from hashell.status.why.resources import explain_resource
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.sites import pairs
+from tests.simulation.waits import check_waits
 
 DUMMY = '<primitive id="{}" class="ocf" provider="heartbeat" type="Dummy"/>'
 DATABASE = (

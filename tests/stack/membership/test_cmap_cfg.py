@@ -18,6 +18,7 @@ from hashell.stack.wire.corosync.cmap import TRACK_MODIFY as MODIFY
 from hashell.stack.wire.corosync.cmap import TRACK_PREFIX as PREFIX
 from hashell.stack.wire.corosync.cmap import CmapType, number, text
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 
 def store() -> tuple[Cmap, list[Effect]]:
@@ -92,7 +93,7 @@ def ring(versions: dict[int, int] | None = None) -> tuple[RingNetwork, list[tupl
     nodes = (1, 2, 3)
 
     def config(n: int) -> RingConfig:
-        plain = RingConfig.simple(n, nodes, token_ms=300)
+        plain = build_ring_config(n, nodes, token_ms=300)
         addresses = {n: (f"10.0.0.{n}",) for n in nodes}
         return replace(plain, addresses=addresses, config_version=(versions or {}).get(n, 0))
 

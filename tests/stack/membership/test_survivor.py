@@ -16,10 +16,10 @@ from hashell.model.survivor_record import (
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import StartAlone, StoreSurvivorRecord
 from hashell.stack.membership.state_files import RingStorage
-from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.survivor import RETRY_SECONDS, decode_record, encode_record, find_pair
 from hashell.stack.membership.votequorum.calculation import DeviceConfig, VoteConfig
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 PAIR = (1, 2)
 RECORD = SurvivorRecord(Evidence.FENCED, 1000, True, 0, 7)
@@ -30,7 +30,7 @@ class Pair:
     """Two nodes that have met. Node 1 is under test; its disk takes `disk_seconds` and fails with `disk_error`."""
 
     def __init__(self) -> None:
-        self.net = RingNetwork(1, PAIR, lambda n: RingConfig.simple(n, PAIR, two_node=True), self._perform)
+        self.net = RingNetwork(1, PAIR, lambda n: build_ring_config(n, PAIR, two_node=True), self._perform)
         self.disk_seconds, self.disk_error, self.attempts = 0.01, "", 0
         self.net.start(1)
         assert self.join()
@@ -178,7 +178,7 @@ def test_waiting_node_does_not_adopt_an_older_cib_version(pair: Pair) -> None:
 
 def test_changed_node_list_removes_the_record(pair: Pair) -> None:
     pair.report()
-    pair.call(lambda: pair.net.node(1).reconfigure(RingConfig.simple(1, (1, 2, 3))))
+    pair.call(lambda: pair.net.node(1).reconfigure(build_ring_config(1, (1, 2, 3))))
     pair.net.run(0.1)
     assert pair.stored is None and STATE_KEY not in pair.net.node(1).cmap.values
 

@@ -7,11 +7,12 @@ from collections.abc import Callable
 import pytest
 
 from hashell.stack.effects import LogLine
-from hashell.stack.membership.state_machine import RingConfig, RingNode
+from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.totem.ordering import RETRANSMIT_ROTATIONS
 from hashell.stack.membership.totem.packets import CommitEntry, CommitToken, Join, Mcast, MergeDetect, OrfToken, RingId
 from hashell.stack.membership.totem.ring_state import State
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 from tools.pages.totem_transitions import TRANSITIONS, Transition
 
 NEW = 40  #: a ring sequence number beyond all others
@@ -22,7 +23,7 @@ class Stage:
 
     def __init__(self, me: int, state: State) -> None:
         # Node 8 is configured and has never come.
-        self.net = RingNetwork(1, (1, 2, 3), lambda n: RingConfig.simple(n, (1, 2, 3, 8), token_ms=300))
+        self.net = RingNetwork(1, (1, 2, 3), lambda n: build_ring_config(n, (1, 2, 3, 8), token_ms=300))
         for n in self.net.members:
             self.net.start(n)
         assert self.net.run_until(lambda: converged(self.net), 5)

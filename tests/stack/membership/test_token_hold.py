@@ -10,6 +10,7 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import DeliverCpg
 from hashell.stack.membership.state_machine import RingConfig
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 NODES = (1, 2, 3)
 
@@ -25,7 +26,7 @@ class Ring(RingNetwork):
         self.boot(*NODES)
 
     def _configure(self, node: int) -> RingConfig:
-        config = RingConfig.simple(node, NODES, token_ms=3000)
+        config = build_ring_config(node, NODES, token_ms=3000)
         return replace(config, totem=replace(config.totem, may_hold_early=node not in self.legacy))
 
     def _record(self, node: int, effect: Effect) -> None:

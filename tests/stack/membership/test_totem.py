@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from hashell.stack.effects import Effect, SetTimer
 from hashell.stack.membership.effects import FlushSockets, SendPacket, StoreRingId
-from hashell.stack.membership.state_machine import RingConfig, RingNode
+from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.totem.packer import GROUP_SYNC, Frame, encode_frame
 from hashell.stack.membership.totem.packets import HoldCancel, Join, Mcast, MergeDetect, OrfToken, RingId, decode
 from hashell.stack.membership.totem.ring_state import State
 from hashell.stack.membership.totem.state_machine import Totem
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 
 def sent(effects: list[Effect], kind: type) -> list:
@@ -53,13 +54,13 @@ def test_ring_number_continues_after_a_restart() -> None:
 
 
 def test_first_join_message_matches_corosync() -> None:
-    node = RingNode(RingConfig.simple(1, (1, 2)))
+    node = RingNode(build_ring_config(1, (1, 2)))
     joins = sent(node.start(0.0), Join)
     assert joins == [Join(1, 1, [1], [], 1)]
 
 
 def test_commit_stores_the_ring_number_before_the_ring_is_used() -> None:
-    node = RingNode(RingConfig.simple(1, (1,)))
+    node = RingNode(build_ring_config(1, (1,)))
     first = node.start(0.0)
     own = next(e.data for e in first if isinstance(e, SendPacket))
     effects = node.packet(own, "self", 0.001)
@@ -265,7 +266,7 @@ def test_messages_of_nodes_outside_the_ring_take_no_memory() -> None:
 
 def test_node_with_an_outdated_nodelist_does_not_block_the_ring() -> None:
     everybody = (1, 2, 3, 4)
-    net = RingNetwork(1, everybody, lambda n: RingConfig.simple(n, (1, 2, 3) if n == 2 else everybody, token_ms=1000))
+    net = RingNetwork(1, everybody, lambda n: build_ring_config(n, (1, 2, 3) if n == 2 else everybody, token_ms=1000))
     net.deaf[(4, 2)] = net.deaf[(2, 4)] = None
     for n in (1, 3, 4):
         net.start(n)

@@ -19,6 +19,7 @@ from hashell.stack.membership.votequorum.calculation import (
     configuration_errors,
 )
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 
 class Votes:
@@ -29,7 +30,7 @@ class Votes:
         self.effects: list[tuple[int, Effect]] = []
 
         def config(n: int) -> RingConfig:
-            plain = RingConfig.simple(n, nodes, token_ms=300)
+            plain = build_ring_config(n, nodes, token_ms=300)
             assert plain.votes
             return replace(plain, votes=replace(plain.votes, **rules))
 
@@ -226,7 +227,7 @@ def test_events_come_in_order_after_the_membership() -> None:
 
 
 def test_no_provider_is_always_quorate() -> None:
-    net = RingNetwork(1, (1, 2, 3), lambda n: replace(RingConfig.simple(n, (1, 2, 3)), votes=None))
+    net = RingNetwork(1, (1, 2, 3), lambda n: replace(build_ring_config(n, (1, 2, 3)), votes=None))
     net.start(1)
     assert net.run_until(lambda: converged(net), 2)
     assert net.node(1).quorate

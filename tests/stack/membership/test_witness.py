@@ -9,9 +9,9 @@ import pytest
 from hashell.model.witness import ANY_TERM, WITNESS_KEY, WitnessState
 from hashell.stack.membership.effects import QuorumChanged, StoreWitnessTerm
 from hashell.stack.membership.state_files import RingStorage
-from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.witness import Announcement
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import build_ring_config
 
 VOTER = 3
 
@@ -24,7 +24,7 @@ class Trio:
         self.net = RingNetwork(1, (1, 2, VOTER), self._configure, self._perform)
 
     def _configure(self, node):
-        return replace(RingConfig.simple(node, (1, 2, VOTER), 300), voters=() if node in self.older else (VOTER,))
+        return replace(build_ring_config(node, (1, 2, VOTER), 300), voters=() if node in self.older else (VOTER,))
 
     def _perform(self, node, effect):
         if isinstance(effect, StoreWitnessTerm):

@@ -11,7 +11,8 @@ from hashell.stack.fencing_lease.state_machine import Lease, Terms
 from hashell.stack.membership.effects import DeliverCpg
 from hashell.stack.membership.lease_announcements.messages import GROUP, encode
 from hashell.stack.membership.lease_announcements.state_machine import CLIENT, RingLease
-from hashell.stack.membership.state_machine import RingConfig, RingNode
+from hashell.stack.membership.state_machine import RingNode
+from tests.support.ring_config import build_ring_config
 
 
 class Gate:
@@ -26,7 +27,7 @@ def deliver(ring: RingLease, terms: Terms) -> None:
 
 @pytest.fixture
 def ring() -> RingLease:
-    node = RingNode(RingConfig.simple(1, (1, 2, 3)))
+    node = RingNode(build_ring_config(1, (1, 2, 3)))
     done: list[Effect] = []
     made = RingLease(node, Lease(1, (1, 2, 3), 0.35), Gate(), done.extend)
     made.lease.installed(node.totem.ring_id, (1, 2, 3), (1,), 0.0)

@@ -128,13 +128,8 @@ class Login:
         return self.user not in ("", "root")
 
     def wrap(self, command: str) -> str:
-        """Return the line with which this user runs a POSIX shell command as root, whatever the login shell is.
-
-        The command is decoded before sudo runs, so that sudo's log shows it as it was given.
-        """
-        runner, prefix = (_RUN_WITH_SUDO, _AS_ROOT) if self.needs_sudo else (_RUN_DIRECTLY, "")
-        encoded = _UNSAFE_BYTE.sub(lambda byte: b"\\0%03o" % ord(byte[0]), os.fsencode(prefix + command))
-        return f"exec sh -c '{runner}' sh '{encoded.decode()}'"
+        """Return the line for ssh with which this user runs a POSIX shell command as root."""
+        return encode_command(_AS_ROOT + command, with_sudo=True) if self.needs_sudo else encode_command(command)
 
     def build_argv(self, command: str, options: Sequence[str]) -> list[str]:
         """Return the ssh command line that runs a shell command without any prompt. Raises HashellError."""
@@ -167,6 +162,15 @@ class Login:
         """Return the remedy for a refusal by sudo."""
         rule = f"Defaults:{self.user} !requiretty" if "have a tty" in error else f"{self.user} ALL=(root) NOPASSWD: ALL"
         return f"on {self.host}, add this sudo rule with visudo: {rule}"
+
+
+def encode_command(command: str, *, with_sudo: bool = False) -> str:
+    """Return a line that runs a POSIX shell command unchanged, whichever login shell reads it.
+
+    The command is decoded before sudo runs, so that sudo's log shows it as it was given.
+    """
+    encoded = _UNSAFE_BYTE.sub(lambda byte: b"\\0%03o" % ord(byte[0]), os.fsencode(command))
+    return f"exec sh -c '{_RUN_WITH_SUDO if with_sudo else _RUN_DIRECTLY}' sh '{encoded.decode()}'"
 
 
 def mark_output(command: str) -> str:

@@ -17,6 +17,7 @@ from hashell.client.ssh import (
     Login,
     SshUsers,
     decode_users,
+    encode_command,
     extract_output,
     find_account,
     find_sudo_caller,
@@ -140,7 +141,7 @@ def _authorize_by_password(progress: ProgressCallback, host: Host) -> bool:
     destination = host.login.destination
     note(progress, f"logging in to {destination} with a password, to authorize this host's ssh key")
     keys, _ = _sync_keys(progress, this_host(), [], [])
-    command = shlex.join(["sh", "-c", f"exec 2>&1; {_PREPARE}{_APPEND}"])
+    command = encode_command(f"exec 2>&1; {_PREPARE}{_APPEND}")
     with needing_ssh(host.name):
         words = ["ssh", *_CONNECT, "--", destination, command]
         result = subprocess.run(words, input="".join(f"{key}\n" for key in keys).encode(), stdout=subprocess.PIPE)

@@ -71,6 +71,11 @@ def admin_layer() -> Path:
     return _layer("admin", _ADMIN_PACKAGES)
 
 
+def shells_layer() -> Path:
+    """Return a layer with a login shell that is not POSIX."""
+    return _layer("tcsh", ("tcsh",))
+
+
 def sudo_layer() -> Path:
     """Return a layer with sudo."""
     return _layer("sudo", ("sudo",))

@@ -44,7 +44,7 @@ def without(host: Host, path: str) -> Iterator[None]:
 
 @pytest.fixture(scope="module")
 def site(lab: None) -> Iterator[Website]:
-    site = Website(admin.boot(2, extras.fence_layer(), extras.sudo_layer()))
+    site = Website(admin.boot(2, extras.fence_layer(), extras.sudo_layer(), extras.shells_layer()))
     keys = ""
     for host, key in ((ONE, "laptop"), (TWO, ".ssh/id_ed25519")):
         admin.forbid_root_login(host)
@@ -78,6 +78,16 @@ def test_commands_work_on_each_node_through_sudo_and_as_root(site: Website) -> N
     cron = "env -i HOME=/root PATH=/usr/bin:/bin $(command -v hashell)"
     assert "from node2" in run(ONE, f"{cron} cluster backup {ARCHIVE}", user="root")
     assert "/node2/" in run(ONE, "sudo hashell report /root/report && sudo tar -tf /root/report.tar.gz")
+
+
+def test_commands_work_with_tcsh_as_the_login_shell(site: Website) -> None:
+    run(TWO, "usermod -s /usr/bin/tcsh admin", user="root")
+    try:
+        run(ONE, "sudo hashell cluster ssh-user admin")
+        assert run(ONE, "sudo hashell cluster run 'echo a!b\necho $(id -un)' node2").split()[-2:] == ["a!b", "root"]
+        assert "/node2/" in run(ONE, "sudo hashell report /root/tcsh && sudo tar -tf /root/tcsh.tar.gz")
+    finally:
+        run(TWO, "usermod -s /bin/bash admin", user="root")
 
 
 @pytest.mark.parametrize(

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import derive_totem
 
 _LAN = (0.00005, 0.0003)  #: seconds for a packet, at least and at most
 _LIMIT = 120.0
@@ -26,9 +26,7 @@ def measure(nodes: int, token: int) -> float:
     members = tuple(range(1, nodes + 1))
 
     def config(number: int) -> RingConfig:
-        return RingConfig(
-            TotemConfig.derive(number, members, token, 0), VoteConfig(number, expected=nodes, node_count=nodes)
-        )
+        return RingConfig(derive_totem(number, members, token, 0), VoteConfig(number, expected=nodes, node_count=nodes))
 
     net = RingNetwork(1, members, config)
     net.check, net.delay = False, _LAN

@@ -22,7 +22,6 @@ from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, QuorumChanged, ReloadConfig
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
 from hashell.stack.wire.attrd import messages as messages_of_attributes
@@ -41,6 +40,7 @@ from tests.simulation.power import Power
 from tests.simulation.remote_node import RemoteNode
 from tests.simulation.replicas.writer import Writer
 from tests.simulation.script import Settings
+from tests.support.ring_config import derive_totem
 
 SLOW = 0.3
 #: Lower seeds start each daemon in one step.
@@ -176,7 +176,7 @@ class Cluster:
         idle.
         """
         count = len(self.net.members)
-        totem = TotemConfig.derive(node_id, self.net.members, self.token_ms, 0)
+        totem = derive_totem(node_id, self.net.members, self.token_ms, 0)
         totem = replace(totem, seqno_unchanged_const=2)
         for line in totem_timing_lines(self.token_ms, count):
             if tries := line.partition("token_retransmits_before_loss_const: ")[2]:

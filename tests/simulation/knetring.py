@@ -9,7 +9,7 @@ from functools import partial
 from hashell.stack.corosyncconf.timing import MIN_PING_TIMEOUT_MS
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
+from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.frames import DATA
 from hashell.stack.membership.transport.knet.link import Link
@@ -17,6 +17,7 @@ from hashell.stack.membership.transport.knet.state_machine import KnetCore
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.knet import config
 from tests.simulation.network import RingNetwork
+from tests.support.ring_config import derive_totem
 
 _MEMBERS = (1, 2, 3)
 _DATAGRAM = 1472  #: bytes, on Ethernet
@@ -98,5 +99,5 @@ class KnetNetwork(KnetLinks):
 
 def _ring(token_ms: int, node: int) -> RingConfig:
     votes = VoteConfig(node, expected=len(_MEMBERS), node_count=len(_MEMBERS))
-    totem = replace(TotemConfig.derive(node, _MEMBERS, token_ms, 0), net_mtu=65536 - NET_MTU_OVERHEAD)
+    totem = replace(derive_totem(node, _MEMBERS, token_ms, 0), net_mtu=65536 - NET_MTU_OVERHEAD)
     return RingConfig(totem, votes)

@@ -19,9 +19,9 @@ from hashell.stack.fencing_lease.state_machine import Lease
 from hashell.stack.membership.effects import QuorumChanged
 from hashell.stack.membership.lease_announcements.state_machine import KEYS, RingLease
 from hashell.stack.membership.state_machine import RingConfig, RingNode
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.network import RingNetwork
+from tests.support.ring_config import derive_totem
 
 TOKEN = 150
 PLAN = 0.01  #: how often managers look, and ring daemons prolong the deadline
@@ -95,9 +95,7 @@ class LeaseNetwork(RingNetwork):
         self.idle_after = 5  #: rotations without news; few, for less to compute. The product has 30 without leases
 
     def _configure(self, node: int) -> RingConfig:
-        totem = replace(
-            TotemConfig.derive(node, self.members, TOKEN, 0), join=0.03, seqno_unchanged_const=self.idle_after
-        )
+        totem = replace(derive_totem(node, self.members, TOKEN, 0), join=0.03, seqno_unchanged_const=self.idle_after)
         count = len(self.members)
         return RingConfig(totem, VoteConfig(node, expected=count, node_count=count, two_node=count == 2))
 

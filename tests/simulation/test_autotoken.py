@@ -7,9 +7,9 @@ import pytest
 from hashell.stack.effects import Effect
 from hashell.stack.membership.auto_token_timeout.common_token import CommonToken
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import derive_totem
 
 TICK = 0.25
 
@@ -25,7 +25,7 @@ class Choosing(RingNetwork):
 
     def _configure(self, node: int) -> RingConfig:
         count = len(self.members)
-        totem = TotemConfig.derive(node, self.members, self.file, 0)
+        totem = derive_totem(node, self.members, self.file, 0)
         return RingConfig(totem, VoteConfig(node, expected=count, node_count=count))
 
     def start(self, node_id: int) -> None:

@@ -6,11 +6,11 @@ import pytest
 
 from hashell.stack.corosyncconf.timing import DROPOUT_SECONDS, TOLERANT_TOKEN_MS, estimate_survivable_dropout
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.cluster_scenario import PAIR, ClusterScenario
 from tests.simulation.knetring import KnetLinks
 from tests.simulation.network import converged
+from tests.support.ring_config import derive_totem
 
 
 def test_a_new_pair_neither_stops_nor_fences() -> None:
@@ -31,7 +31,7 @@ def test_no_node_is_excluded_within_the_estimated_dropout(nodes: int, token_ms: 
 
     def configure(node: int) -> RingConfig:
         votes = VoteConfig(node, expected=nodes, node_count=nodes, two_node=nodes == 2)
-        return RingConfig(TotemConfig.derive(node, members, token_ms, 0), votes)
+        return RingConfig(derive_totem(node, members, token_ms, 0), votes)
 
     def is_split() -> bool:
         return any(len(net.node(node).totem.memb_list) < nodes for node in members)

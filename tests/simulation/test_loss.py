@@ -10,10 +10,10 @@ from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import CpgConfchg, KeyChanged, NodelistChanged, QuorumChanged, VotesNodelist
 from hashell.stack.membership.lease_announcements.state_machine import KEYS
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.lease_scenario import LeaseNetwork
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import derive_totem
 
 TOLD = (CpgConfchg, KeyChanged, NodelistChanged, QuorumChanged, VotesNodelist)
 
@@ -22,7 +22,7 @@ def flat(members: tuple[int, ...], token_ms: int, seed: int = 1) -> RingNetwork:
     """Return a network with this token timeout for any node count, and the settings that a low one needs."""
 
     def config(n: int) -> RingConfig:
-        totem = TotemConfig.derive(n, members, token_ms, 0)
+        totem = derive_totem(n, members, token_ms, 0)
         if token_ms < 210:
             retransmit = token_ms / 2200
             totem = replace(totem, join=0.03, token_retransmit=retransmit, hold=retransmit * 0.8 - 0.01)
@@ -286,7 +286,7 @@ def test_with_leases_a_loss_is_acted_upon_soon_after_the_token_timeout(token: fl
 @pytest.mark.parametrize("token_ms", [150, 300, 1000, 3000])
 @pytest.mark.parametrize("nodes", [3, 16, 32])
 def test_fast_timing_excludes_a_node_no_sooner_than_normal_timing(token_ms: int, nodes: int) -> None:
-    usual = TotemConfig.derive(1, tuple(range(1, nodes + 1)), token_ms, 0)
+    usual = derive_totem(1, tuple(range(1, nodes + 1)), token_ms, 0)
     """But for the few milliseconds for which an idle ring rests between two rounds."""
     brisk, rest = usual.with_lease_timing(), 0.01 if 150 < token_ms < 600 else 0.0
     assert brisk.token + brisk.grace_period - brisk.hold >= usual.token + usual.grace_period - usual.hold - rest - 1e-9

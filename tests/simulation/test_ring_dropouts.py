@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.knetring import KnetLinks
 from tests.simulation.lease_scenario import LeaseNetwork
 from tests.simulation.network import converged
+from tests.support.ring_config import derive_totem
 
 TOKEN_MS = 300
 #: Seconds from the end of a dropout until the address must answer. This leaves real hosts 0.1 s of the promised 0.3 s.
@@ -22,7 +22,7 @@ class UdpuCluster(LeaseNetwork):
     def _configure(self, node):
         count = len(self.members)
         votes = VoteConfig(node, expected=count, node_count=count)
-        return RingConfig(TotemConfig.derive(node, self.members, TOKEN_MS, 0), votes)
+        return RingConfig(derive_totem(node, self.members, TOKEN_MS, 0), votes)
 
     def _start_address(self, node_id):
         super()._start_address(max(self.node(node_id).members) if self.transmit_seconds else self.members[-1])

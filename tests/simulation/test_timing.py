@@ -10,10 +10,10 @@ import pytest
 from hashell.model.ring_timing import SHORTCUT_LIMIT, RingTiming
 from hashell.stack.membership.effects import QuorumChanged
 from hashell.stack.membership.state_machine import RingConfig
-from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig
 from tests.simulation.lease_scenario import LeaseNetwork
 from tests.simulation.network import RingNetwork, converged
+from tests.support.ring_config import derive_totem
 
 #: Sixteen steps of a constant factor, and the tokens on both sides of the limit for shortcuts.
 TOKENS = sorted({*(round(150 * 400 ** (step / 15)) for step in range(16)), 1000, 1136, 1137, 30_000})
@@ -23,7 +23,7 @@ FORMING = 0.05
 
 def make_config(node, members, token_ms, consensus_factor=1.2):
     """Return a ring configuration that sends few packets, so that a long token costs no more than a short one."""
-    totem = TotemConfig.derive(node, members, token_ms, 0)
+    totem = derive_totem(node, members, token_ms, 0)
     totem = replace(
         totem,
         consensus=totem.token * consensus_factor,

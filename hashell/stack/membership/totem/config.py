@@ -166,19 +166,3 @@ class TotemConfig:
         time saved by passing on the Totem token sooner when the cluster is idle.
         """
         return max(compute_least_grace(len(self.members)), usual - gained)
-
-    @classmethod
-    def derive(
-        cls, node_id: int, members: tuple[int, ...], token_ms: int = 3000, coefficient_ms: int = 650
-    ) -> TotemConfig:
-        """Return Corosync's default settings for a token timeout and the number of nodes."""
-        token = token_ms + max(0, len(members) - 2) * coefficient_ms
-        retransmit = int(token / 4.2)
-        return cls(
-            node_id,
-            members,
-            token=token / 1000,
-            token_retransmit=retransmit / 1000,
-            hold=int(retransmit * 0.8 - 10) / 1000,
-            consensus=int(1.2 * token) / 1000,
-        )

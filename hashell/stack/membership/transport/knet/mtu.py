@@ -31,11 +31,6 @@ class PathMtu:
     _bad: int = 0
     _first: int = 0
 
-    @property
-    def usable(self) -> int:
-        """The MTU in effect: configured, discovered, or else the protocol's minimum."""
-        return self.fixed or self.mtu or MINIMUM[self.family]
-
     def payload(self) -> int:
         """Return the largest UDP payload at the current MTU."""
         known = self.fixed or self.mtu

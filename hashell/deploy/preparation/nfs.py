@@ -80,7 +80,7 @@ _SYSCTL = "/etc/sysctl.d/90-nfs-cluster.conf"
 _CREATE_METADATA = """
 signatures=$(wipefs --no-act --output TYPE {disk})
 case $signatures in *drbd*) exit;; esac
-{erasure}drbdadm create-md {resource} </dev/null
+{erasure}drbdadm create-md {force}{resource} </dev/null
 """
 # Only two new disks skip the initial synchronization. A new disk beside one with data is synchronized from it.
 _SYNCHRONIZE = """
@@ -203,7 +203,10 @@ class NfsDrbd(Preparation):
     def list_stages(self) -> list[Stage]:
         resource, disk = self.values["resource"], self.values["disk"]
         has_metadata = self._fill("wipefs --no-act --output TYPE {disk} | grep -qx drbd")
-        erasure = self._fill("wipefs --all {disk}\n") if disk in self._erased else ""
+        if disk in self._erased:
+            create = self._fill(_CREATE_METADATA, erasure=self._fill("wipefs --all {disk}\n"), force="--force ")
+        else:  # drbdadm itself then refuses a disk with data
+            create = self._fill(_CREATE_METADATA, erasure="", force="")
         # Debian's agent would leave these helpers running, with their databases open on the replicated file system.
         helpers = [f"/etc/systemd/system/{unit}.service.d/cluster.conf" for unit in ("nfsdcld", "fsidd")]
         server: list[Task] = [
@@ -214,7 +217,7 @@ class NfsDrbd(Preparation):
             ),
         ]
         replica = [
-            Command(f"create DRBD's metadata on {disk}", self._fill(_CREATE_METADATA, erasure=erasure), has_metadata),
+            Command(f"create DRBD's metadata on {disk}", create, has_metadata),
             Command(
                 f"start {resource}", self._fill("systemctl disable drbd\nmodprobe drbd\ndrbdadm adjust {resource}")
             ),

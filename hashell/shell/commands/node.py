@@ -31,14 +31,12 @@ from hashell.shell.session import Session
 
 def _target_nodes(session: Session, words: Arguments) -> list[str]:
     """Return the nodes that a command applies to, by default the local node."""
-    if words and not words.has("--all"):
+    session.drop_nodes_beside_all(words)
+    if words:
         return words
     cib = session.cib()
     known = cib.node_names()
     if words.has("--all"):  # guest and bundle nodes follow their hosts, unless they have a node entry
-        session.warn_of_ignored(words, "--all selects every node")
-        if words and session.is_typed:
-            session.confirm("Apply the command to all nodes")
         inside = (NodeKind.GUEST, NodeKind.BUNDLE)
         return [name for name in known if cib.find_node(name) is not None or cib.node_kind(name) not in inside]
     here = session.options.node or os.uname().nodename

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import argparse
+import io
 import shlex
 import sys
 from collections.abc import Sequence
 from contextlib import ExitStack, redirect_stdout
+from pathlib import Path
 from typing import Self
 
 from lxml import etree
@@ -20,8 +22,8 @@ class Output:
     """Takes each result in both formats, and prints the one that `--output-as` selects.
 
     Text is printed at once. XML is printed at the end of the `with` block, and includes the error that ended the block,
-    if any. That error is then not raised, so the tool must return `code`. With `--output-to`, the block
-    prints to that file.
+    if any. That error is then not raised, so the tool must return `code`. The file of `--output-to` is
+    overwritten only at the end, because it may also be an input.
     """
 
     def __init__(self, tool: str, words: Sequence[str], given: argparse.Namespace) -> None:
@@ -33,26 +35,28 @@ class Output:
         self._errors: list[str] = []
         self._path: str = getattr(given, "output_to", None) or "-"
         self._redirection = ExitStack()
+        self._buffer = io.StringIO()
 
     def __enter__(self) -> Self:
         if self._path != "-":
             try:
-                file = self._redirection.enter_context(open(self._path, "w", encoding="utf-8"))
+                self._redirection.enter_context(open(self._path, "a", encoding="utf-8"))
             except OSError as error:
                 raise ToolError(f"cannot write {self._path}: {error.strerror}", ExitCode.ERROR) from None
-            self._redirection.enter_context(redirect_stdout(file))
+            self._redirection.enter_context(redirect_stdout(self._buffer))
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> bool:
         with self._redirection:
-            if not self.is_xml:
-                return False
-            if isinstance(error, EXPECTED_ERRORS):
+            if self.is_xml and isinstance(error, EXPECTED_ERRORS):
                 message, self.code = explain_error(error)
                 self.warn(f"{self._command[0]}: {message}")
             elif error is not None:
                 return False
-            self._print_xml()
+            if self.is_xml:
+                self._print_xml()
+            if self._path != "-":
+                Path(self._path).write_text(self._buffer.getvalue(), encoding="utf-8")
             return True
 
     def print(self, *lines: str) -> None:

@@ -68,6 +68,15 @@ def test_output_goes_to_the_named_file(run: Run, call: str) -> None:
     assert etree.parse("out").getroot()[0].text == text
 
 
+def test_output_file_may_be_the_input(run: Run) -> None:
+    Path("patch.xml").write_text(run(f"crm_diff -O {OLD} -N {NEW}")[1])
+    Path("file.xml").write_text(OLD.strip("'"))
+    patched = run("crm_diff -o file.xml -p patch.xml")[1]
+    assert run("crm_diff -o file.xml -p patch.xml --output-to=file.xml")[0] == 0
+    assert run("crm_diff -o file.xml -p missing.xml --output-to=file.xml")[0] == 65
+    assert Path("file.xml").read_text() == patched
+
+
 def test_unwritable_output_file_prevents_the_change(run: Run) -> None:
     before = run("cibadmin -Q")
     assert run("cibadmin -B --output-to=missing/out")[0] == 1

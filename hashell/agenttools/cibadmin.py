@@ -120,6 +120,8 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Outpu
             return
         if error.rc == Rc.EEXIST and error.output is not None:
             out.add_document("output", pretty(error.output))
+        if error.rc == Rc.EINVAL and given.xpath and op in ("cib_delete", "cib_replace"):
+            out.warn("cibadmin: --xpath must select elements below /cib; to change an attribute, replace its element")
         raise
     if output is None or given.command != "query":
         return

@@ -39,7 +39,8 @@ def test_patch_applies_only_to_the_version_it_was_made_from(run: Run) -> None:
 
 def test_deleting_an_xpath_attribute_keeps_its_element(run: Run) -> None:
     before = Path("cib.xml").read_text()
-    assert run("cibadmin --delete --xpath //primitive/@type")[0] != 0
+    code, _, err = run("cibadmin --delete --xpath //primitive/@type")
+    assert code != 0 and "replace its element" in err
     assert Path("cib.xml").read_text() == before
 
 

@@ -78,7 +78,7 @@ class MissingSection(CibProblem):
     code: ClassVar[str] = "H303"
     section: str = ""
     says = "{path} has no <{section}>"
-    helps = "add an empty <{section}/>"
+    helps = "add the missing <{section}>"
 
 
 class UnknownElement(CibProblem):

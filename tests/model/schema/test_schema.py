@@ -89,3 +89,8 @@ def test_ids_are_validated_and_sanitized():
     assert is_id("a-1.b_c") and is_id("_x") and not is_id("1a") and not is_id("") and not is_id("a b")
     assert sanitize_id("fail-count-r#start_0") == "fail-count-r.start_0" and sanitize_id("1:2") == "_1.2"
     assert sanitize_nvpair_id("#health-x y") == ".health-x.y"
+
+
+def test_group_without_members_is_not_advised_to_get_an_empty_one() -> None:
+    [problem] = find_cib_problems(parse(cib('<group id="g"/>')))
+    assert "<primitive>" in str(problem) and "<primitive/>" not in str(problem)

@@ -42,6 +42,7 @@ class Restart:
         cib, board = context.cib(), context.board()
         self._context, self._node = context, node
         self._places = {name: _list_places(board, name, node) for name in names}
+        self._before = board
         self._roles = {name: _read_target_roles(cib, name) for name in names if self._places[name]}
         self._idle = [name for name in names if name not in self._roles]
         self._baseline: Baseline | None = None  # the status before the stop, and the CIB before the start
@@ -96,7 +97,7 @@ class Restart:
         """Report where the resources run now. That may be elsewhere, because a stopped one has no stickiness."""
         board = self._context.board()
         for name, before in self._places.items():
-            places = _list_places(board, name, self._node)
+            places = {each for each in board.places(name) if each in before or each not in self._before.places(name)}
             now = " ".join(sorted(places))
             if not now:
                 if not board.partial:
@@ -104,10 +105,12 @@ class Restart:
                     self._context.tell(Warned(message=message, hint=f"`why {name}` shows the reason"))
             elif not before:
                 self._context.note(f"started {name} on {now}; it was not running")
-            elif {*places} != {*before}:
+            elif places != {*before}:
                 self._context.note(f"restarted {name} on {now}; it ran on {' '.join(sorted(before))} before")
             else:
                 self._context.note(f"restarted {name} on {now}")
+            if self._node and (promoted := {*board.primaries(name)} - {*self._before.primaries(name)}):
+                self._context.note(f"{name} is now promoted on {' '.join(sorted(promoted))}")
 
     def _stop_and_wait(self, baseline: Baseline | None, seconds: float | None) -> None:
         context = self._context

@@ -116,7 +116,18 @@ def test_interrupted_restart_of_an_instance_leaves_no_ban(number: signal.Signals
     assert len(_read_starts(name)) == 3
 
 
-def test_restart_of_the_promoted_instance_leaves_one_primary() -> None:
+def test_instance_that_moves_in_its_restart_is_reported_as_running(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["configure", "primitive", "pair", "ocf:hashell:Dummy", "meta", "target-role=Stopped"]) == 0
+    assert main(["configure", "clone", "pairs", "pair", "meta", "clone-max=2", "resource-stickiness=100"]) == 0
+    assert main(["-w", "-y", "resource", "start", "pairs"]) == 0
+    before = _read_starts("pair")
+    [spare] = {"node1", "node2", "node3"} - {*before}
+    capsys.readouterr()
+    assert main(["resource", "restart", "pairs", "--node", min(before)]) == 0
+    assert f"restarted pairs on {spare}" in capsys.readouterr().out
+
+
+def test_restart_of_the_promoted_instance_leaves_one_primary(capsys: pytest.CaptureFixture[str]) -> None:
     monitors = ["op", "monitor", "interval=10s", "role=Promoted", "op", "monitor", "interval=11s", "role=Unpromoted"]
     assert (
         main(["configure", "primitive", "db", "ocf:pacemaker:Stateful", *monitors, "meta", "target-role=Stopped"]) == 0
@@ -129,6 +140,7 @@ def test_restart_of_the_promoted_instance_leaves_one_primary() -> None:
 
     [primary] = wait_until(list_primaries)
     assert main(["-w", "resource", "restart", "dbs", "--node", primary]) == 0
+    assert (f"now promoted on {list_primaries()[0]}" in capsys.readouterr().out) is (list_primaries() != [primary])
     assert len(list_primaries()) == 1 and run("crm_resource -W -r dbs").count("is running on") == 3
 
 

@@ -55,8 +55,8 @@ def test_nfs_site_erases_only_a_named_disk_and_continues_after_a_lost_host(clust
 
     # Even after the cluster has forgotten the resources, erase= does not apply to a replica.
     pair.run("umount /srv/data", CLIENT)
-    pair.run("hashell -w -y resource stop nfs-disk-clone; hashell -y configure delete nfs nfs-disk-clone", "node1")
-    pair.run("hashell -y configure delete nfs-disk nfs-files nfs-server nfs-share nfs-ip", "node1")
+    resources = "nfs nfs-disk-clone nfs-disk nfs-files nfs-server nfs-share nfs-ip"
+    pair.run(f"hashell -w -y resource stop nfs nfs-disk-clone; hashell -y configure delete {resources}", "node1")
     assert pair.run_script(ERASING)[0] == 0
     assert "kept" in pair.run(f"{pair.workload.mount} cat /srv/data/file", CLIENT)
     for node in NODES:

@@ -54,13 +54,20 @@ class Scenario:
         image = build_image(recipe.server, recipe.packages, recipe.revision)
         with Cluster.start(recipe.nodes, image, recipe.token, has_voter=recipe.has_voter) as cluster:
             cluster.run_steps(recipe.read_steps(DatabaseSection.SETUP))
-            (primary,) = wait_for("the virtual IP", lambda: cluster.list_holders(VIRTUAL_IP), 600, 1)
-            cluster.run_steps(recipe.read_steps(DatabaseSection.CHECK), primary)
-            hosts = {host.name: host for host in cluster.hosts}
-            store = recipe.store(hosts)
-            store.create(primary)
-            with closing(store), Client(store, list(hosts)) as client:
-                yield cls(recipe, cluster, store, client)
+            with cls.attach(recipe, cluster) as scenario:
+                yield scenario
+
+    @classmethod
+    @contextmanager
+    def attach(cls, recipe: Recipe, cluster: Cluster) -> Iterator[Self]:
+        """Yield the scenario for a cluster on which the recipe's database is already set up."""
+        (primary,) = wait_for("the virtual IP", lambda: cluster.list_holders(VIRTUAL_IP), 600, 1)
+        cluster.run_steps(recipe.read_steps(DatabaseSection.CHECK), primary)
+        hosts = {host.name: host for host in cluster.hosts}
+        store = recipe.store(hosts)
+        store.create(primary)
+        with closing(store), Client(store, list(hosts)) as client:
+            yield cls(recipe, cluster, store, client)
 
     @property
     def hosts(self) -> list[Host]:

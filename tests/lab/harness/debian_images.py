@@ -55,17 +55,18 @@ touch "$image/.ready"
 
 def image() -> str:
     """Return the lower directory of a Debian 12 host. Raise LabError if it cannot be built."""
-    return _image("bookworm")
+    return build("bookworm", "bookworm", _PACKAGES)
 
 
 def newest() -> str:
     """Return the lower directory of a host with Debian unstable's releases."""
-    return _image("sid")
+    return build("sid", "sid", _PACKAGES)
 
 
 @cache
-def _image(suite: str) -> str:
-    folder = HOME / f"image-{suite}"
+def build(name: str, suite: str, packages: tuple[str, ...]) -> str:
+    """Return the directory of a minimal Debian system with `packages`. Raise LabError if it cannot be built."""
+    folder = HOME / f"image-{name}"
     if (folder / ".ready").exists():
         return str(folder)
     shutil.rmtree(folder, ignore_errors=True)
@@ -82,7 +83,7 @@ def _image(suite: str) -> str:
         str(folder),
         suite,
         peerlab("mirror").strip(),
-        *_PACKAGES,
+        *packages,
     ]
     done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=1800)
     if done.returncode:

@@ -183,6 +183,11 @@ def postgresql_client_image() -> str:
     return f"{_layer('postgresql-client', ('haproxy', 'python3-psycopg2'))}:{peerlab._image()}"
 
 
+def workstation_image() -> str:
+    """Return the lower directories of a host with clients for SSH, HTTP and PostgreSQL."""
+    return f"{_layer('workstation', ('openssh-client', 'curl', 'postgresql-client'))}:{peerlab._image()}"
+
+
 def rebuild_layer(name: str, packages: tuple[str, ...], lower: str) -> Path:
     """Install packages over the directories `lower`, discarding the layer of an earlier run, and return the layer."""
     shutil.rmtree(HOME / name, ignore_errors=True)

@@ -71,6 +71,7 @@ class Controller:
     power: Power
     folder: Path
     port: int = 0
+    password: str = PASSWORD
     seen: list[Seen] = field(default_factory=list)
     moods: dict[int, InjectedFaults] = field(default_factory=dict)
 
@@ -144,7 +145,7 @@ class Controller:
             self._waiting.append(system)
             self._free.wait()
             return 503, _problem("The controller was restarted")
-        if mood.refuses or login != f"{USER}:{PASSWORD}":
+        if mood.refuses or login != f"{USER}:{self.password}":
             return 401, _problem("The authentication credentials included with this request are missing or invalid.")
         if mood.failures > 0:
             mood.failures -= 1

@@ -1,0 +1,1 @@
+"""The site scripts of examples/, from bare hosts to a proven service."""

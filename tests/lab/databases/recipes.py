@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from tests.docs.walkthroughs import Walkthrough
+from tests.docs.walkthroughs import DatabaseSection, Walkthrough
 from tests.lab.harness.guide import Step
 from tests.writecheck.databases import DatabaseStore, MariadbStore, PostgresqlStore, RedisStore
 
@@ -26,6 +26,14 @@ class Recipe:
     token: int | None = None
     #: The git revision of the hosts' packages and of the recipe's page, or "" for this source tree.
     revision: str = ""
+    #: The wizard that replaces the page's manual setup, except in an earlier revision.
+    wizard: str = ""
+
+    def read_setup(self) -> list[Step]:
+        """Return the commands that set the database up on a cluster with fencing."""
+        if self.wizard and not self.revision:
+            return [Step(0, "node1", f"hashell script run {self.wizard} prepare=yes ip={VIRTUAL_IP}", ())]
+        return self.read_steps(DatabaseSection.SETUP)
 
     def read_steps(self, heading: str) -> list[Step]:
         """Return the commands in one section of the recipe's page."""
@@ -41,6 +49,7 @@ RECIPES = {
         synchronous=True,
         nodes=3,
         packages=("hashell", "hashelld", "hashell-tools", "resource-agents-paf"),
+        wizard="postgresql-paf",
     ),
     "mariadb": Recipe(Walkthrough.MARIADB, MariadbStore, "mariadb-server", synchronous=True),
     "redis": Recipe(Walkthrough.REDIS, RedisStore, "redis-server", synchronous=False),

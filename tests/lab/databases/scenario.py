@@ -53,7 +53,7 @@ class Scenario:
         """Yield the scenario once the database replicates and accepts writes."""
         image = build_image(recipe.server, recipe.packages, recipe.revision)
         with Cluster.start(recipe.nodes, image, recipe.token, has_voter=recipe.has_voter) as cluster:
-            cluster.run_steps(recipe.read_steps(DatabaseSection.SETUP))
+            cluster.run_steps(recipe.read_setup())
             with cls.attach(recipe, cluster) as scenario:
                 yield scenario
 

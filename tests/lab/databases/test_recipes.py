@@ -51,6 +51,13 @@ def test_reboot_of_the_primary_is_a_clean_handover(name: str) -> None:
 
 
 @pytest.mark.timeout(900)
+def test_paf_fails_over_after_its_manual_setup() -> None:
+    with Scenario.start(replace(RECIPES["paf"], wizard="")) as scenario:
+        scenario.cut_power()
+        scenario.recover_node()
+
+
+@pytest.mark.timeout(900)
 def test_paf_returns_after_the_loss_of_a_standby_and_of_all_nodes() -> None:
     with Scenario.start(RECIPES["paf"]) as scenario:
         scenario.crash_replica()

@@ -41,7 +41,7 @@ cat <&3
 class Controllers:
     """One controller per address, for the hosts numbered from 1."""
 
-    def __init__(self, addresses: Sequence[str], power: Power) -> None:
+    def __init__(self, addresses: Sequence[str], power: Power, password: str = PASSWORD) -> None:
         self.orders: list[str] = []  #: which host was switched "on" or "off", in turn
         add_controller_addresses(_ANSWERS)
         self._server = _serve(self.orders, power)
@@ -51,7 +51,7 @@ class Controllers:
         _SHELF.run("chmod", "755", "/etc/bmc/chassis", check=True)
         for number, address in enumerate(addresses, 1):
             _SHELF.run("ip", "addr", "add", f"{address}/24", "dev", "eth0", check=True)
-            lan = _LAN.format(number=number, address=address, user=USER, password=PASSWORD)
+            lan = _LAN.format(number=number, address=address, user=USER, password=password)
             _SHELF.write(f"/etc/bmc/{number}.conf", lan)
             start = f"""mkdir -p /var/bmc/{number}
             setsid ipmi_sim -n -c /etc/bmc/{number}.conf -f /etc/bmc/controller -s /var/bmc/{number} \\

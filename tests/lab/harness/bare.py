@@ -36,8 +36,9 @@ mkdir -p "$scratch/root/downloads/partial"
 chroot "$scratch/root" apt-get update -q
 chroot "$scratch/root" apt-get install -y --download-only -o Dir::Cache::archives=/downloads "$@"
 """
-#: What an idle host or a login writes. dpkg's log is compared, although it is below one of these.
-_VOLATILE = ("var/log/", "var/tmp/", "var/lib/systemd/", "var/lib/wtmpdb/", "var/lib/lastlog/", "var/lib/sudo/")
+#: What an idle host or a login writes. dpkg's log is compared nevertheless.
+_VOLATILE = ("var/log/", "var/tmp/", "var/lib/systemd/", "var/lib/wtmpdb/", "var/lib/lastlog/", "var/lib/sudo/",
+             f"home/{ACCOUNT}/.sudo_as_admin_successful")  # fmt: skip
 _DPKG_LOG = "var/log/dpkg.log"
 
 
@@ -139,4 +140,6 @@ def _download(system: str, packages: tuple[str, ...], archive: Path) -> None:
     if done.returncode:
         raise LabError(f"Debian's packages cannot be downloaded: {done.stderr.strip().splitlines()[-1:]}")
     repository.build(archive, {extras.packages_release(): sorted((scratch / "upper/downloads").glob("*.deb"))})
+    release = archive / "dists/trixie/Release"  # hashell recognizes its own repository by the origin
+    release.write_text(release.read_text().replace("hashell", "Debian"))
     shutil.rmtree(scratch)

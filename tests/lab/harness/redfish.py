@@ -126,7 +126,7 @@ class Controller:
     # --- for the handler
 
     def secure(self, connection: Any) -> Any:
-        return self._context.wrap_socket(connection, server_side=True)
+        return self._context.wrap_socket(connection, server_side=True, do_handshake_on_connect=False)
 
     def answer(self, method: str, path: str, login: str, order: str, sender: int = 0) -> tuple[int, dict[str, Any]]:
         """Execute one request from host `sender`, and return its status and body."""

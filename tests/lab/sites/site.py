@@ -20,12 +20,17 @@ from tests.lab.harness.redfish import Controller
 from tests.support.terminal import Terminal
 
 WORKSTATION = Host(9)
-#: A word that no message contains by chance.
-BMC_PASSWORD = "Xq7-bmc-4kT9"
+#: Words that no message contains by chance.
+BMC_PASSWORD, WRONG_PASSWORD = "Xq7-bmc-4kT9", "Zr2-bad-8mW5"
 PASSWORD_FILE = "/root/bmc-password"
 SCRIPT = "site.crm"
 RUN = f"sudo hashell -f {SCRIPT}"
-_RUN_TIMEOUT = 900
+DRY_RUN = f"sudo hashell --dry-run -f {SCRIPT}"
+#: ssh records the host keys that it sees, even if hashell only inspects the hosts.
+SSH_FILES = ("root/.ssh/known_hosts",)
+#: What a running cluster writes by itself.
+CLUSTER_STATE = ("var/lib/pacemaker/", "var/lib/corosync/", "var/lib/postgresql/17/main/")
+_RUN_TIMEOUT, _INTERRUPTION_TIMEOUT = 900, 180
 
 
 @dataclass(frozen=True)
@@ -81,12 +86,19 @@ class Site(Cluster):
     def run(self, command: str = RUN) -> Result:
         """Run a command on node1 at the administrator's terminal."""
         began = time.monotonic()
-        with self.open_terminal(command) as terminal:
+        with self._open_terminal(command) as terminal:
             code = terminal.end(_RUN_TIMEOUT)
         print(f"exit code {code} after {time.monotonic() - began:.0f} s", flush=True)
-        output = terminal.screen().replace("\r", "")
-        assert "Traceback" not in output and "internal error" not in output
-        return Result(code, output)
+        return Result(code, terminal.screen().replace("\r", ""))
+
+    def refuse(self, *expected: str, ignored: tuple[str, ...] = ()) -> None:
+        """Check that the script changes nothing, and prints one error for each of the `expected` patterns."""
+        with self.expect_no_change(*SSH_FILES, *ignored):
+            result = self.run()
+        messages = re.split(r"^(?:\S+: )?(?=error: |warning: |note: )", result.output, flags=re.MULTILINE)
+        errors = [" ".join(message.split()) for message in messages if message.startswith("error: ")]
+        assert result.code != 0 and len(errors) == len(expected), result.output
+        assert all(any(re.search(pattern, error) for error in errors) for pattern in expected), errors
 
     def succeed(self, command: str = RUN) -> str:
         """Run a command that must succeed, and return its output."""
@@ -94,8 +106,20 @@ class Site(Cluster):
         assert result.code == 0, result.output
         return result.output
 
+    def interrupt(self, point: str, victim: Host | None = None) -> None:
+        """Run the script until it prints `point`. Then press Ctrl-C, or cut the victim's power until the run ends."""
+        with self._open_terminal(RUN) as terminal:
+            terminal.expect(point, _RUN_TIMEOUT)
+            if victim:
+                victim.kill()
+            else:
+                terminal.send("\x03")
+            assert terminal.end(_INTERRUPTION_TIMEOUT) != 0
+        if victim:
+            self.power_on(victim)
+
     @contextmanager
-    def open_terminal(self, command: str = RUN) -> Iterator[Terminal]:
+    def _open_terminal(self, command: str) -> Iterator[Terminal]:
         """Log in to node1 with a terminal of 80 columns, and start a command."""
         login = ("ssh", "-qtt", "-o", "ServerAliveInterval=5", f"{bare.ACCOUNT}@node1", f"stty cols 80; {command}")
         with closing(Terminal([str(PEERLAB), "run", str(WORKSTATION.number), *login], os.environ, HOME)) as terminal:
@@ -105,11 +129,12 @@ class Site(Cluster):
                 output = terminal.screen().replace("\r\n", "\n")
                 self.transcript += output
                 print(f"{time.strftime('%X')} {bare.ACCOUNT}@node1$ {command}\n{output}", flush=True)
+        assert "Traceback" not in output and "internal error" not in output
 
     def write_script(self, text: str) -> None:
         self.hosts[0].write(f"/home/{bare.ACCOUNT}/{SCRIPT}", text)
 
-    def write_password(self, password: str) -> None:
+    def _write_password(self, password: str) -> None:
         self.hosts[0].write(PASSWORD_FILE, f"{password}\n")
         self.hosts[0].place(PASSWORD_FILE).chmod(0o600)
 
@@ -128,15 +153,60 @@ class Site(Cluster):
         assert not changed, sorted(changed)
 
     def check_proven(self) -> None:
-        """Check that `cluster health` passes, that a drill has fenced every node, and that the address is in use."""
+        """Check that `cluster health` passes, that the drill has fenced the other nodes, and that the address is up."""
         self.succeed("sudo hashell cluster health")
-        assert set(self.list_fenced()) == {host.name for host in self.hosts}
+        assert set(self.list_fenced()) == {host.name for host in self.hosts[1:]}
         assert len(self.list_holders(self.layout.address)) == 1
 
-    def read_epoch(self) -> str:
+    def drill_first_node(self) -> None:
+        """Follow the script's advice to drill node1 from node2, which proves a failover of the service."""
+        first, second = self.hosts[:2]
+        command = ("runuser", "-l", bare.ACCOUNT, "-c", f"sudo hashell cluster drill -y {first.name}")
+        print(second.run(*command, timeout=_RUN_TIMEOUT, check=True).stdout, flush=True)
+        assert first.name in self.list_fenced()
+        assert self.list_holders(self.layout.address) not in ([], [first])
+        self.succeed("sudo hashell cluster health")
+
+    def check_repetition(self) -> None:
+        """Check that another run of the script changes nothing, and neither does its dry run."""
+        epoch = self._read_epoch()
+        with self.expect_no_change(*CLUSTER_STATE):
+            self.succeed()
+            self.succeed(DRY_RUN)
+        assert self._read_epoch() == epoch
+
+    def check_secrecy(self, password: str) -> None:
+        """Check that a password is in no output so far, and in no host's journal, logs or CIB."""
+        assert password not in self.transcript
+        assert password not in self.hosts[0].run("cibadmin", "--query", check=True).stdout
+        places = ("/var/log", "/run/log", "/var/lib/pacemaker", "/var/lib/postgresql/17/main/log", "/etc")
+        for host in self.names:
+            journal = host.run("journalctl", "--all", "--output=export", check=True).stdout
+            assert "sudo" in journal and password not in journal
+            assert not host.run("grep", "-rlsF", "--exclude-dir=secrets", "-e", password, *places).stdout
+
+    @contextmanager
+    def occupy_address(self) -> Iterator[None]:
+        """Give the service's address to the workstation."""
+        address = (f"{self.layout.address}/24", "dev", "eth0")
+        WORKSTATION.run("ip", "addr", "add", *address, check=True)
+        try:
+            yield
+        finally:
+            WORKSTATION.run("ip", "addr", "del", *address, check=True)
+
+    @contextmanager
+    def mistype_password(self) -> Iterator[None]:
+        self._write_password(WRONG_PASSWORD)
+        try:
+            yield
+        finally:
+            self._write_password(BMC_PASSWORD)
+
+    def _read_epoch(self) -> str:
         """Return the version of the CIB's configuration."""
         cib = self.hosts[0].run("cibadmin", "--query", check=True).stdout
-        return re.findall(r' epoch="(\d+)"', cib)[0]
+        return cib.split(' epoch="')[1].partition('"')[0]
 
     def power_on(self, host: Host) -> None:
         """Power a host on, unless it is on."""
@@ -169,4 +239,4 @@ class Site(Cluster):
         bare.authorize(WORKSTATION, "root", {first: first.name})
         bare.authorize(first, bare.ACCOUNT, {host: name for host, name in self.names.items() if host != first})
         self.write_script(self.script)
-        self.write_password(BMC_PASSWORD)
+        self._write_password(BMC_PASSWORD)

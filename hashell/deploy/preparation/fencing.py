@@ -66,7 +66,8 @@ class PowerFencing(Preparation):
 
     def _check_parameters(self) -> Iterator[Diagnostic]:
         names = list(self.site.hosts)
-        if sorted(self.controllers) != names or len(set(self.controllers.values())) < len(names):
+        named = [name for name in sorted(self.controllers) if name in names or self.site.is_complete]
+        if named != names or len(set(self.controllers.values())) < len(self.controllers):
             example = " ".join(f"{name}=ADDRESS" for name in names)
             message = f"controllers= must give each of the nodes {', '.join(names)} an address of its own"
             yield problem(message, f'controllers="{example}"', reason="invalid-value")

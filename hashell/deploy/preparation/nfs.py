@@ -140,7 +140,7 @@ class NfsDrbd(Preparation):
 
     def check(self) -> Iterator[Diagnostic]:
         site = self.site
-        if len(site.nodes) != 2:
+        if len(site.nodes) != 2 and site.is_complete:
             message = f"nfs-drbd needs two nodes, but the cluster has {len(site.nodes)}"
             yield problem(message, "a third host can be a voter: cluster init --voter", reason="unsupported-feature")
             return

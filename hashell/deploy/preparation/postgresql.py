@@ -141,13 +141,8 @@ class PostgresqlPaf(Preparation):
 
     def check(self) -> Iterator[Diagnostic]:
         site, address = self.site, self.values["ip"]
-        if len(site.nodes) < 3:
-            message = "postgresql-paf needs three nodes, because a commit waits for one of the standbys"
-            yield problem(message, "for two, see docs/recipes/postgresql-replicated.md", reason="unsupported-feature")
-        if unknown := [name for name in self._erased if name not in site.hosts]:
-            yield problem(f"erase={unknown[0]} is not a node", f"nodes: {' '.join(site.hosts)}", reason="no-such-node")
-        elif self.primary in self._erased:
-            yield problem("erase= names every node", "leave out the primary's node", reason="conflicting-arguments")
+        if site.is_complete:
+            yield from self._check_nodes(list(site.hosts))
         yield from check_virtual_ip(site, address)
         yield from check_service_port(site, list_addresses_beside(site, address), int(self.port), "postgres")
         for name, instance in self.instances.items():
@@ -155,6 +150,15 @@ class PostgresqlPaf(Preparation):
                 yield problem(f"{name}: {obstacle}", f"follow {self.page} instead", reason="unsupported-feature")
         yield from self._check_primary(self.instances[self.primary])
         yield from self._check_standbys()
+
+    def _check_nodes(self, names: list[str]) -> Iterator[Diagnostic]:
+        if len(names) < 3:
+            message = "postgresql-paf needs three nodes, because a commit waits for one of the standbys"
+            yield problem(message, "for two, see docs/recipes/postgresql-replicated.md", reason="unsupported-feature")
+        if unknown := [name for name in self._erased if name not in names]:
+            yield problem(f"erase={unknown[0]} is not a node", f"nodes: {' '.join(names)}", reason="no-such-node")
+        elif self.primary in self._erased:
+            yield problem("erase= names every node", "leave out the primary's node", reason="conflicting-arguments")
 
     def _find_obstacle(self, name: str, instance: Facts) -> str:
         """Return why the wizard cannot handle a node's installation, or ""."""

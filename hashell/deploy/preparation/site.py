@@ -89,6 +89,7 @@ class Site:
     nodes: Sequence[Node]
     has_third_vote: bool
     has_fencing: bool
+    is_complete: bool = True  #: false if a host cannot be reached, so that the others can only be checked
 
     @classmethod
     def read(cls, hosts: Mapping[str, Host], addresses: Mapping[str, str], *, votes: int, has_fencing: bool) -> Site:

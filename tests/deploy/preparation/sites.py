@@ -22,13 +22,13 @@ class StubHost:
         return self.files.get(str(path))
 
 
-def build_site(*hosts, distribution="debian", has_third_vote=False):
+def build_site(*hosts, distribution="debian", has_third_vote=False, is_complete=True):
     nodes = []
     for number, host in enumerate(hosts, 1):
         facts = f"distribution {distribution}\nsystemd yes\nuname {host.name}.example.com\n"
         facts += f"address 192.0.2.{number}/24\naddress 198.51.100.{number}/24\n"
         nodes.append(Node(host.name, host, f"192.0.2.{number}", Facts(facts)))
-    return Site(nodes, has_third_vote, has_fencing=True)
+    return Site(nodes, has_third_vote, has_fencing=True, is_complete=is_complete)
 
 
 def inspect(kind, wizard, site, **given):

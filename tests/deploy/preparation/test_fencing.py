@@ -50,6 +50,11 @@ def test_every_node_needs_its_own_controller(tmp_path, controllers):
     assert list_reasons(inspect_pair(tmp_path, b"x", controllers=controllers)) == ["invalid-value"]
 
 
+def test_password_is_checked_although_a_host_cannot_be_reached(tmp_path, port):
+    site = build_site(StubHost("node1"), is_complete=False)
+    assert list_reasons(inspect_pair(tmp_path, b"wrong", site=site, port=port)) == ["fencing-failed"]
+
+
 def test_login_that_cannot_be_checked_yet_is_reported(tmp_path):
     assert [each.severity for each in inspect_pair(tmp_path, b"x", Ipmi).check()] == [Severity.WARNING]
 

@@ -61,6 +61,11 @@ def test_unclear_or_unsafe_situation_is_refused(instances, erase, reason):
     assert list_reasons(inspect_nodes(*instances, erase=erase)) == [reason]
 
 
+def test_unreachable_host_causes_no_further_problem():
+    site = build_site(StubHost("node1", {"pg_lsclusters": FIRST}), is_complete=False)
+    assert list_reasons(inspect(PostgresqlPaf, "postgresql-paf", site, ip="192.0.2.104", erase="node2")) == []
+
+
 def test_only_an_unused_copy_of_the_primary_is_deleted():
     deletion = re.compile(r"rm -r /var/lib/postgresql/17/main$", re.MULTILINE)
     assert not deletion.search(describe(inspect_nodes(FIRST, SECOND, EMPTY, erase="node2")))

@@ -114,10 +114,9 @@ class Preflight:
             yield f"cluster {options.cluster} exists already"
             return
         self._problems += [*survey.problems, *map(_as_error, survey.warnings)]
-        if survey.is_complete:
-            votes = len(survey.hosts) + bool(options.device)
-            self._site = Site.read(survey.nodes, survey.addresses, votes=votes, has_fencing=bool(options.disks))
-            self._obstacle = ""
+        votes = len(survey.hosts) + bool(options.device)
+        site = Site.read(survey.nodes, survey.addresses, votes=votes, has_fencing=bool(options.disks))
+        self._site, self._obstacle = replace(site, is_complete=survey.is_complete), ""
         if self._session.options.dry_run and not survey.problems:
             yield from describe_init(options, survey)
 
@@ -135,7 +134,7 @@ class Preflight:
         job = Job(request.wizard, request.given, site, self._query)
         self._may_fence = had_fencing or job.preparation.provides_fencing
         self._problems += job.problems
-        if not job.problems:
+        if not self._problems:
             self._session.tell(*job.warnings)
             yield from job.describe()
 

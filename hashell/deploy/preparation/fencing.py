@@ -13,6 +13,7 @@ from pathlib import Path
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
+from hashell.deploy.preparation import ipmi
 from hashell.deploy.preparation.site import Facts, Node, Preparation, check_unused_disk, problem, read_disk
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage
 from hashell.deploy.sbd import host_operations
@@ -82,8 +83,9 @@ class PowerFencing(Preparation):
         """Return the nodes that a node must be able to fence. Many servers cannot reach their own controller."""
         return [name for name in self.controllers if name != node.name]
 
-    def _describe(self, target: str) -> str:
-        return f"the controller of {target} ({self.controllers[target]})"
+    def _describe(self, *targets: str) -> str:
+        names = ", ".join(f"{target} ({self.controllers[target]})" for target in targets)
+        return f"the controller{'s' if len(targets) > 1 else ''} of {names}"
 
     def _check_reachable(self, node: Node) -> Iterator[Diagnostic]:
         for target in self._list_targets(node):
@@ -95,18 +97,20 @@ class PowerFencing(Preparation):
     def _check_logins(self) -> Iterator[Diagnostic]:
         """Test each controller's login with the agent, on a peer that has it already, or else without it."""
         equipped = self.site.map_nodes(lambda node: Facts.read(node.host, f"echo agent $(command -v {self.agent})"))
-        refused, unchecked = {}, []
+        refused: dict[str, list[str]] = {}
+        unchecked = []
         for target in self.controllers:
             peers = [node for node in self.site.nodes if node.name != target and equipped[node.name].get("agent")]
-            failure = self._read_status(peers[0].host, target) if peers else self.try_login(target)
-            if failure:
-                refused[target] = failure
-            elif failure is None:
+            if peers:
+                if failure := self._read_status(peers[0].host, target):
+                    refused.setdefault(failure, []).append(target)
+            elif (is_accepted := self.try_login(target)) is None:
                 unchecked.append(target)
-        if refused:
-            message = f"cannot use {', '.join(map(self._describe, refused))}: {next(iter(refused.values()))}"
-            yield problem(message, _CREDENTIALS, reason="fencing-failed")
-        elif unchecked:
+            elif not is_accepted:
+                refused.setdefault(f"the login as {self.values['username']} is refused", []).append(target)
+        for cause, targets in refused.items():
+            yield problem(f"cannot use {self._describe(*targets)}: {cause}", _CREDENTIALS, reason="fencing-failed")
+        if unchecked and not refused:
             message = f"the login to the controller of {', '.join(unchecked)} is checked once {self.agent} is installed"
             yield Warned(message=message)
 
@@ -152,9 +156,9 @@ class PowerFencing(Preparation):
         """Return a bash script that succeeds if the controller at $0 answers. A bare host has little else."""
         raise NotImplementedError
 
-    def try_login(self, target: str) -> str | None:
-        """Return why a controller refuses the login, "" if it accepts it, or None if only the agent can tell."""
-        return None
+    def try_login(self, target: str) -> bool | None:
+        """Return whether a controller accepts the login, or None if only the agent can find that out."""
+        raise NotImplementedError
 
 
 class Redfish(PowerFencing):
@@ -166,7 +170,7 @@ class Redfish(PowerFencing):
     def build_probe(self) -> str:
         return f"exec 3<>/dev/tcp/$0/{self.port}"
 
-    def try_login(self, target: str) -> str | None:
+    def try_login(self, target: str) -> bool | None:
         context = ssl.create_default_context()
         if self.list_options():
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
@@ -179,9 +183,12 @@ class Redfish(PowerFencing):
             return None
         finally:
             connection.close()
-        if status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN):
-            return f"the login as {self.values['username']} is refused"
-        return "" if status == http.client.OK else None
+        verdicts: dict[int, bool] = {
+            http.client.OK: True,
+            http.client.UNAUTHORIZED: False,
+            http.client.FORBIDDEN: False,
+        }
+        return verdicts.get(status)
 
 
 class Ipmi(PowerFencing):
@@ -194,6 +201,9 @@ class Ipmi(PowerFencing):
         request = "".join(f"\\x{byte:02x}" for byte in _IPMI_REQUEST)
         ask = f'printf "{request}" >&3; test "$(timeout 3 head -c 1 <&3 | wc -c)" = 1'
         return f"exec 3<>/dev/udp/$0/{self.port} && for try in 1 2 3; do {ask} && exit; done; exit 1"
+
+    def try_login(self, target: str) -> bool | None:
+        return ipmi.is_accepted(self.controllers[target], self.port, self.values["username"], self.password)
 
 
 class Sbd(Preparation):

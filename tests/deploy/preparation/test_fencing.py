@@ -55,8 +55,8 @@ def test_password_is_checked_although_a_host_cannot_be_reached(tmp_path, port):
     assert list_reasons(inspect_pair(tmp_path, b"wrong", site=site, port=port)) == ["fencing-failed"]
 
 
-def test_login_that_cannot_be_checked_yet_is_reported(tmp_path):
-    assert [each.severity for each in inspect_pair(tmp_path, b"x", Ipmi).check()] == [Severity.WARNING]
+def test_login_that_cannot_be_checked_yet_is_reported(tmp_path, port):
+    assert [each.severity for each in inspect_pair(tmp_path, b"x", Ipmi, port=port).check()] == [Severity.WARNING]
 
 
 @pytest.mark.parametrize(("has_third_vote", "delay"), [(False, "10s"), (True, "")])

@@ -222,7 +222,9 @@ class Site(Cluster):
         add_controller_addresses(*self.controller_addresses)
         shared = self.controller
         for host, address in zip(self.hosts, self.controller_addresses):
-            controller = Controller(address, (host.number,), shared.power, shared.folder, 443, BMC_PASSWORD, shared.seen)
+            controller = Controller(
+                address, (host.number,), shared.power, shared.folder, 443, BMC_PASSWORD, shared.seen
+            )
             controller.start()
             stack.callback(controller.close)
 

@@ -32,7 +32,7 @@ def site(lab: None) -> Iterator[Site]:
 
 def test_wrong_password_gives_one_error(site: Site) -> None:
     with site.mistype_password():
-        site.refuse("controller of node1.*refused")
+        site.refuse("node1.*node2.*refused")
 
 
 def test_interrupted_script_builds_a_proven_website(site: Site) -> None:

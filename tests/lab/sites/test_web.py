@@ -30,7 +30,7 @@ def test_dry_run_prints_the_commands_and_changes_nothing(site: Site) -> None:
 
 def test_wrong_password_gives_one_error(site: Site) -> None:
     with site.mistype_password():
-        site.refuse("controller of node1.*refused")
+        site.refuse("node1.*node2.*refused")
 
 
 def test_occupied_address_gives_one_error(site: Site) -> None:
@@ -46,7 +46,7 @@ def test_unreachable_host_gives_one_error(site: Site, number: int, name: str) ->
 
 def test_several_faults_give_one_report(site: Site) -> None:
     with site.mistype_password(), site.occupy_address(), site.partition(Host(3)):
-        site.refuse("witness", "controller of node1.*refused", f"{WEB.address} is in use")
+        site.refuse("witness", "node1.*node2.*refused", f"{WEB.address} is in use")
 
 
 @pytest.mark.smoke

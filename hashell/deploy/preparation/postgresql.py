@@ -248,7 +248,7 @@ class PostgresqlPaf(Preparation):
             find_subnet(self.site, self.values["ip"]),
         )
         # The rejection ends up first. It keeps a demoted primary from replicating from itself.
-        for rule in (f"host replication {user} {subnet} scram-sha-256", "host replication all samehost reject"):
+        for rule in (f"host replication {user} {subnet} scram-sha-256", f"host replication {user} samehost reject"):
             yield Command(f"add to pg_hba.conf: {rule}", f"sed -i '1i {rule}' {file}", f"grep -qxF '{rule}' {file}")
         default = "" if self.instances[self.primary].get("data") else subnet
         for clients in (self.values["clients"] or default).replace(",", " ").split():

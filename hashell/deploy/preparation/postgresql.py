@@ -27,7 +27,6 @@ from hashell.model.diagnostics import Diagnostic
 _LABEL = "hashell-wizard"
 # Objects that users create have numbers from 16384. The first bytes of pg_control identify the database system.
 _READ_INSTANCE = f"""
-echo "free $(df -Pk /var/lib/postgresql 2>/dev/null || df -Pk /var/lib)" | awk 'NR == 2 {{ print "free", $4 }}'
 dpkg-query -W -f 'package ${{db:Status-Status}} ${{Package}}\\n' 'postgresql-[0-9]*' 2>/dev/null
 for data in /var/lib/postgresql/*/main; do test -f $data/PG_VERSION && echo "directory $data"; done
 pg_lsclusters --no-header 2>/dev/null | while read -r version name port status owner data rest; do
@@ -41,11 +40,18 @@ pg_lsclusters --no-header 2>/dev/null | while read -r version name port status o
     find base -regex '.*/[0-9]+' | awk -F/ '$NF >= 16384 {{ print "data yes"; exit }}'
     test -n "$(ls pg_tblspc)" && echo "tablespaces yes"
     test -e standby.signal && echo "standby yes"
-    mountpoint -q . && echo "mounted yes"
     grep -qsx 'LABEL: {_LABEL}' backup_label && echo "copy yes"
     grep -soE '^(listen_addresses|primary_conninfo|primary_slot_name|synchronous_standby_names)' postgresql.auto.conf |
         sed 's/^/override /'
 done
+"""
+# The place of a standby's copy is the primary's data directory, which need not be the standby's own.
+_READ_TARGET = """
+mountpoint -q {data} && echo "mounted yes"
+test -n "$(ls -A {data})" && echo "occupied yes"
+parent=$(dirname {data})
+until test -d "$parent"; do parent=$(dirname "$parent"); done
+df -Pk "$parent" | awk 'NR == 2 {{ print "free", $4 }}'
 """
 _SETTINGS = """\
 listen_addresses = '*'
@@ -169,8 +175,6 @@ class PostgresqlPaf(Preparation):
             return f"{instance.get('directory')} holds a database that has no configuration in /etc/postgresql"
         if instance.get("tablespaces"):
             return "the database has tablespaces"
-        if name != self.primary and instance.get("mounted"):
-            return f"{instance.get('datadir')} is a mount point, which cannot be replaced with a copy"
         if name == self.primary and instance.get("standby"):
             return "the database is a standby, so it cannot become the primary"
         return ""
@@ -192,11 +196,23 @@ class PostgresqlPaf(Preparation):
                 f"name the others with erase=; for example, erase={','.join(holders)} keeps that of {self.primary}",
                 reason="disk-in-use",
             )
-        needed = int(self.instances[self.primary].get("size") or 0) * 1.1
-        for name, instance in standbys.items():
-            if int(instance.get("free") or needed) < int(needed):
-                message = f"{name}: the copy of the database needs {needed / 1024:.0f} MiB in /var/lib/postgresql"
-                yield problem(message, "free that space", reason="cannot-write")
+        for name in standbys:
+            yield from self._check_target(name)
+
+    def _check_target(self, name: str) -> Iterator[Diagnostic]:
+        """Yield a problem if a standby cannot take a copy at the path of the primary's data directory."""
+        target = Facts.read(self.site.hosts[name], _READ_TARGET.format(data=shlex.quote(self.datadir)))
+        needed = int(self.instances[self.primary].get("size") or 0) * 11 // 10
+        own = self.instances[name].get("datadir") or self.instances[name].get("directory")
+        if target.get("mounted"):
+            message = f"{name}: {self.datadir} is a mount point, which cannot be replaced with a copy"
+            yield problem(message, f"follow {self.page} instead", reason="unsupported-feature")
+        elif target.get("occupied") and own != self.datadir:
+            message = f"{name}: {self.datadir} has other files, but the copy of the database needs that path"
+            yield problem(message, "move them elsewhere", reason="file-exists")
+        elif int(target.get("free") or needed) < needed:
+            message = f"{name}: the copy of the database needs {needed // 1024} MiB beside {self.datadir}"
+            yield problem(message, "free that space", reason="cannot-write")
 
     def _is_unused_copy(self, name: str) -> bool:
         instance = self.instances[name]
@@ -221,7 +237,7 @@ class PostgresqlPaf(Preparation):
         stop = Command("stop PostgreSQL", f"systemctl stop {unit}\n! pg_ctlcluster {self.version} main status")
         return [
             site.on_all(
-                Command("leave the start of PostgreSQL to the cluster", "systemctl disable postgresql"),
+                Command("leave the start of PostgreSQL to the cluster", f"systemctl disable postgresql {unit}"),
                 Command("store a generated password", _STORE_PASSWORD.format(user=user), password=password),
             ),
             {self.primary: primary},

@@ -15,10 +15,11 @@ NONE = "package installed postgresql-17\n"
 EMPTY = f"{NONE}instance 17/main\nport 5432\ndatadir /var/lib/postgresql/17/main\nincludes yes\nsize 100\n"
 FIRST, SECOND = f"{EMPTY}data yes\nsystem 1\n", f"{EMPTY}data yes\nsystem 2\n"
 COPY_OF_FIRST = f"{FIRST}copy yes\n"
+QUERIES = ("pg_lsclusters", "mountpoint")
 
 
 def inspect_nodes(*instances, **given):
-    hosts = [StubHost(f"node{number}", {"pg_lsclusters": each}) for number, each in enumerate(instances, 1)]
+    hosts = [StubHost(f"node{number}", dict.fromkeys(QUERIES, each)) for number, each in enumerate(instances, 1)]
     return inspect(PostgresqlPaf, "postgresql-paf", build_site(*hosts), ip="192.0.2.104", **given)
 
 
@@ -54,6 +55,8 @@ def test_database_with_data_becomes_the_primary(instances, erase, primary):
         ((FIRST, f"{EMPTY}instance 17/other", NONE), "", "unsupported-feature"),
         ((f"{FIRST}override synchronous_standby_names", NONE, NONE), "", "conflicting-arguments"),
         ((FIRST, f"{NONE}free 100", NONE), "", "cannot-write"),
+        ((FIRST, f"{EMPTY}mounted yes", NONE), "", "unsupported-feature"),
+        ((f"datadir /srv/db\n{FIRST}", f"{EMPTY}occupied yes", NONE), "node2", "file-exists"),
         ((NONE, NONE), "", "unsupported-feature"),
     ],
 )

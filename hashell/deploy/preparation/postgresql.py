@@ -27,7 +27,7 @@ from hashell.model.diagnostics import Diagnostic
 _LABEL = "hashell-wizard"
 # Objects that users create have numbers from 16384. The first bytes of pg_control identify the database system.
 _READ_INSTANCE = f"""
-dpkg-query -W -f 'package ${{db:Status-Status}} ${{Package}}\\n' 'postgresql-[0-9]*' 2>/dev/null
+dpkg-query -W -f '${{db:Status-Status}} ${{Package}}\\n' 'postgresql-[0-9]*' 2>/dev/null
 for data in /var/lib/postgresql/*/main; do test -f $data/PG_VERSION && echo "directory $data"; done
 pg_lsclusters --no-header 2>/dev/null | while read -r version name port status owner data rest; do
     echo "instance $version/$name"
@@ -122,8 +122,8 @@ class PostgresqlPaf(Preparation):
 
     def _find_version(self) -> str:
         """Return the version that a node has installed, or else the one that its distribution offers, or ""."""
-        installed = " ".join(line for each in self.instances.values() for line in each.list_values("package"))
-        if found := re.search(r"\binstalled postgresql-(\d+)", installed):
+        installed = " ".join(name for each in self.instances.values() for name in each.list_values("installed"))
+        if found := re.search(r"postgresql-(\d+)", installed):
             return found[1]
         _, output = simulate_install(self.site.hosts[self.primary], ["postgresql"])
         found = re.search(r"^Inst postgresql-(\d+) ", output, re.MULTILINE)
@@ -132,8 +132,8 @@ class PostgresqlPaf(Preparation):
     def list_packages(self) -> list[str]:
         names = [f"postgresql-{self.version}" if self.version else "postgresql"]
         if self.version:  # a promoted standby needs the primary's extensions
-            installed = " ".join(self.instances[self.primary].list_values("package"))
-            names += re.findall(rf"\binstalled (postgresql-{re.escape(self.version)}-\S+)", installed)
+            installed = self.instances[self.primary].list_values("installed")
+            names += [name for name in installed if name.startswith(f"postgresql-{self.version}-")]
         return [*names, TOOLS, "resource-agents", "resource-agents-paf"]
 
     def derive_values(self) -> dict[str, str]:

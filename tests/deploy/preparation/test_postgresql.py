@@ -11,7 +11,7 @@ from hashell.deploy.preparation.tasks import describe_stages
 from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
 from tests.docs.walkthroughs import REPO
 
-NONE = "package installed postgresql-17\n"
+NONE = "not-installed postgresql-15-pllua\ninstalled postgresql-17\n"
 EMPTY = f"{NONE}instance 17/main\nport 5432\ndatadir /var/lib/postgresql/17/main\nincludes yes\nsize 100\n"
 FIRST, SECOND = f"{EMPTY}data yes\nsystem 1\n", f"{EMPTY}data yes\nsystem 2\n"
 COPY_OF_FIRST = f"{FIRST}copy yes\n"
@@ -67,6 +67,13 @@ def test_unclear_or_unsafe_situation_is_refused(instances, erase, reason):
 def test_unreachable_host_causes_no_further_problem():
     site = build_site(StubHost("node1", {"pg_lsclusters": FIRST}), is_complete=False)
     assert list_reasons(inspect(PostgresqlPaf, "postgresql-paf", site, ip="192.0.2.104", erase="node2")) == []
+
+
+def test_packages_are_those_that_the_primary_has_installed():
+    extensions = "installed postgresql-17-postgis-3\nnot-installed postgresql-17-pllua\n"
+    assert inspect_nodes(NONE, NONE, NONE).list_packages()[0] == "postgresql-17"
+    packages = inspect_nodes(FIRST + extensions, NONE, NONE).list_packages()
+    assert [name for name in packages if "postgresql" in name] == ["postgresql-17", "postgresql-17-postgis-3"]
 
 
 def test_only_an_unused_copy_of_the_primary_is_deleted():

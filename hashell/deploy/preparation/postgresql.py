@@ -234,7 +234,8 @@ class PostgresqlPaf(Preparation):
             Command("restart PostgreSQL as the primary", f"rm -f {synchronous}\nsystemctl restart {unit}"),
             Command(f"create the role {user}", _CREATE_ROLE.format(psql=psql, user=user), password=password),
         ]
-        stop = Command("stop PostgreSQL", f"systemctl stop {unit}\n! pg_ctlcluster {self.version} main status")
+        is_stopped = f"! pg_ctlcluster {self.version} main status"
+        stop = Command("stop PostgreSQL", f"systemctl stop postgresql {unit}\n{is_stopped}")
         return [
             site.on_all(
                 Command("leave the start of PostgreSQL to the cluster", f"systemctl disable postgresql {unit}"),
@@ -244,7 +245,6 @@ class PostgresqlPaf(Preparation):
             {name: [stop, *self._list_standby_tasks(name)] for name in standbys},
             site.on_all(
                 stop,
-                Command("stop postgresql.service", "systemctl stop postgresql"),
                 File(synchronous, f"synchronous_standby_names = 'ANY 1 ({names})'\n"),
                 File("/etc/systemd/system/hashelld.service.d/paf.conf", _GUARD),
                 Command("reload systemd", "systemctl daemon-reload"),

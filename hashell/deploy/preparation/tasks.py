@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import shlex
+import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
@@ -40,8 +42,10 @@ class Command:
         read = "IFS= read -r password\n" if self.password else ""
         succeeded, output = _run_locked(host, read + self.script, f"{self.password}\n".encode())
         if not succeeded:
+            # An indented line continues a message, as in libpq's errors.
+            unindented = b"\n".join(line for line in output.splitlines() if not line[:1].isspace())
             raise failed(
-                f"{host.name}: cannot {self.title}: {last_line(output)}",
+                f"{host.name}: cannot {self.title}: {last_line(unindented or output)}",
                 "correct that, then repeat the command, which continues here",
                 reason="program-failed",
             )
@@ -95,19 +99,27 @@ def _run_locked(host: Host, script: str, data: bytes = b"") -> tuple[bool, bytes
 def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Sequence[Stage]) -> None:
     """Run the tasks that are not done yet, and report each. Raises HashellError."""
     names = {host.name: name for name, host in hosts.items()}
+    interrupted = threading.Event()
 
     def run_stage(stage: Stage) -> None:
         def run_tasks(host: Host) -> None:
             for task in stage.get(names[host.name], ()):
-                if not task.is_done(host):
+                if not task.is_done(host) and not interrupted.is_set():
                     note(progress, f"{names[host.name]}: {task.title}")
                     mark_changed(progress)
                     task.run(host)
 
         map_hosts(hosts.values(), run_tasks)
 
-    for stage in stages:
-        run_stage(stage)
+    # In this thread, map_hosts would report Ctrl-C only after all tasks of the stage.
+    with ThreadPoolExecutor(1) as pool:
+        try:
+            for stage in stages:
+                pool.submit(run_stage, stage).result()
+        except KeyboardInterrupt:
+            interrupted.set()
+            note(progress, "the preparation is incomplete, and its services may be stopped; repeat the command")
+            raise
     map_hosts(hosts.values(), lambda host: replace(host, seconds=_SECONDS).run(_FLUSH))
 
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import signal
+import threading
+
 import pytest
 
 from hashell.client.host import this_host
 from hashell.deploy.preparation import tasks
-from hashell.deploy.preparation.tasks import Command, File, describe_stages, run_stages
+from hashell.deploy.preparation.tasks import Call, Command, File, describe_stages, run_stages
 from hashell.model.diagnostics import HashellError
 
 
@@ -34,6 +37,29 @@ def test_failed_command_ends_the_script_and_the_run(tmp_path):
     with pytest.raises(HashellError, match="no space"):
         run(Command("fail", f"echo no space >&2\nfalse\ntouch {tmp_path}/a"), File(f"{tmp_path}/b", ""))
     assert not list(tmp_path.glob("[ab]"))
+
+
+def test_error_gives_the_message_rather_than_its_continuation():
+    with pytest.raises(HashellError, match="connection refused"):
+        run(Command("copy", r"printf 'connection refused\n\tIs the server running?\n'; false"))
+
+
+def test_no_task_begins_after_ctrl_c(tmp_path):
+    reported = threading.Event()
+
+    def interrupt(host):
+        reported.clear()
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+        reported.wait(10)
+
+    stage = {"node1": [Call("interrupt", interrupt), File(f"{tmp_path}/later", "")]}
+    former = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            run_stages(lambda event: reported.set(), {"node1": this_host()}, [stage])
+    finally:
+        signal.signal(signal.SIGINT, former)
+    assert not (tmp_path / "later").exists()
 
 
 def test_password_is_not_in_a_command_line_or_the_description(tmp_path):

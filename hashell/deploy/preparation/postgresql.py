@@ -82,7 +82,9 @@ rm -rf {data}.hashell-new
 install -d -o postgres -g postgres -m 700 {data}.hashell-new
 runuser -u postgres -- pg_basebackup --checkpoint=fast --label={label} --no-password \\
     -h {address} -p {port} -U {user} -D {data}.hashell-new
-{discard}
+"""
+_SWAP = """
+test ! -e {data} || mv -T {data} {data}.old-$(date +%Y%m%dT%H%M%S)
 mv -T {data}.hashell-new {data}
 """
 _DEFAULT_PORT = "5432"
@@ -274,24 +276,25 @@ class PostgresqlPaf(Preparation):
 
     def _list_standby_tasks(self, name: str) -> list[Task]:
         data = shlex.quote(self.datadir)
-        keep = f"test ! -e {data} || mv -T {data} {data}.old-$(date +%Y%m%dT%H%M%S)"
-        discard = f"test ! -e {data}/backup_label || rm -r {data}\n{keep}" if self._is_unused_copy(name) else keep
+        title = f"use the copy, and keep any other database as {self.datadir}.old-TIME"
+        swap = _SWAP.format(data=data)
+        if self._is_unused_copy(name):
+            swap = f"test ! -e {data}/backup_label || rm -r {data}{swap}"
         address = list_addresses_beside(self.site, self.values["ip"])[self.primary]
-        clone = _CLONE.format(
-            data=data, label=_LABEL, address=address, port=self.port, user=self.values["user"], discard=discard
-        )
+        clone = _CLONE.format(data=data, label=_LABEL, address=address, port=self.port, user=self.values["user"])
         server = f"/usr/lib/postgresql/{self.version}/bin/postgres"
         return [
             Call(f"copy {self._confdir} from {self.primary}", self._copy_configuration),
             self._build_settings(name),
-            Command(f"copy the database from {self.primary}, and keep the old one as {self.datadir}.old-TIME", clone),
+            Command(f"copy the database from {self.primary}", clone),
+            Command(title, swap),
             Command("check the configuration", f"runuser -u postgres -- {server} -D {self._confdir} -C port"),
         ]
 
     def _copy_configuration(self, host: Host) -> None:
         """Give a standby the primary's settings and access rules, which it needs when it is promoted."""
         packed = self.site.hosts[self.primary].run(f"tar -cC / {self._confdir[1:]}")
-        result = packed if packed.returncode else host.run("tar --backup=existing -xC /", packed.stdout)
+        result = packed if packed.returncode else host.run("tar --backup=numbered -xC /", packed.stdout)
         if result.returncode:
             message = f"cannot copy {self._confdir} to {host.name}: {last_line(result.stderr)}"
             raise failed(message, "correct that, then repeat the command", reason="cannot-write")

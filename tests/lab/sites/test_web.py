@@ -61,6 +61,7 @@ def test_script_builds_a_proven_website(site: Site) -> None:
 
 def test_second_run_changes_nothing(site: Site) -> None:
     site.check_repetition()
+    assert "warning" not in site.succeed()
 
 
 @pytest.mark.parametrize("password", [BMC_PASSWORD, WRONG_PASSWORD], ids=["right", "wrong"])

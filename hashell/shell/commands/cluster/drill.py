@@ -58,13 +58,12 @@ def drill(session: Session, words: Arguments) -> None:
     if session.is_file:
         raise failed("a CIB file has no nodes to test", "try: simulate --survive 1", reason="live-cluster-required")
     fences = not words.has("--standby")
-    hosts = _choose_hosts(session, list(words), fences=fences)
-    if words.has("--unproved"):
-        proofs = read_proofs(session.cib().query)
-        hosts = [host for host in hosts if not proofs.get(host.name)]
-        if not hosts:
-            session.note("no drill is needed: an earlier one has proved the fencing of these nodes")
-            return
+    proofs = read_proofs(session.cib().query) if words.has("--unproved") else {}
+    proved = [name for name, proof in proofs.items() if proof]
+    hosts = _choose_hosts(session, list(words), proved, fences=fences)
+    if proved and not hosts:
+        session.note(f"an earlier drill has proved the fencing of {' '.join(proved)}, so no node is fenced now")
+        return
     session.note("checking the cluster's health")
     if problems := _find_problems(session):
         raise _unhealthy(problems, "the drill needs a healthy cluster, so nothing was changed")
@@ -78,8 +77,8 @@ def drill(session: Session, words: Arguments) -> None:
     Drill(session, fences=fences).run(hosts, turns)
 
 
-def _choose_hosts(session: Session, names: list[str], *, fences: bool) -> list[Host]:
-    """Return the hosts to test, those with the fewest resources first. Raises HashellError."""
+def _choose_hosts(session: Session, names: list[str], proved: Sequence[str], *, fences: bool) -> list[Host]:
+    """Return the hosts to test that are not `proved`, those with the fewest resources first. Raises HashellError."""
     members = {host.name: host for host in resource_hosts(all_hosts(session.environ()))}
     hosts = chosen_hosts(session.environ(), names) if names else list(members.values())
     if voters := [host.name for host in hosts if host.name not in members]:
@@ -89,6 +88,7 @@ def _choose_hosts(session: Session, names: list[str], *, fences: bool) -> list[H
     if fences and uses_unfencing(session.cib().root):
         message = "the drill proves fencing by a reboot, but this cluster fences by cutting off storage"
         raise failed(message, "to test the moves: cluster drill --standby", reason="unsupported-feature")
+    hosts = [host for host in hosts if host.name not in proved]
     for host in [host for host in hosts if fences and host.local and not host.settings.embedded]:
         hint = f"on {min(members.keys() - {host.name})}, run `cluster drill {host.name}`"
         if names:

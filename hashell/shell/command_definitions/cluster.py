@@ -177,7 +177,7 @@ def _operation_commands() -> tuple[Command, ...]:
                 warning="This reboots nodes and interrupts their services.", example="drill -y --standby node2",
                 needs="cluster", confirmed=True, crmsh="new", strict=True, changes_hosts=True,
                 options=(Option("--standby", "only move each node's resources away and end its standby again"),
-                         Option("--unproved", "leave out the nodes whose fencing an earlier drill has proved"))),
+                         Option("--unproved", "fence only nodes without an earlier proof, after evacuating this one"))),
         Command("unblock", "cluster.quorum:unblock",
                 "fence the nodes that quorum is waiting for, so that resources start", (),
                 "unblock [-y] [--confirm-down]\nunblock --check\n\n"

@@ -52,7 +52,7 @@ def test_several_faults_give_one_report(site: Site) -> None:
 @pytest.mark.smoke
 @pytest.mark.full
 def test_script_builds_a_proven_website(site: Site) -> None:
-    site.succeed()
+    assert "not proved" not in site.succeed()
     site.check_proven()
     assert "nginx" in fetch_page()
     site.drill_first_node()

@@ -67,6 +67,25 @@ def drill(session: Session, words: Arguments) -> None:
     session.note("checking the cluster's health")
     if problems := _find_problems(session):
         raise _unhealthy(problems, "the drill needs a healthy cluster, so nothing was changed")
+    placements: list[Places] = []
+    if words.has("--unproved") and fences and not words:
+        # A new cluster often runs everything on the local node, which would leave the other nodes nothing to fail over.
+        local = [
+            host for host in resource_hosts(all_hosts(session.environ())) if host.local and host.name not in proved
+        ]
+        if local and not local[0].settings.embedded:
+            _confirm_and_run(session, local, placements, fences=False)
+    _confirm_and_run(session, hosts, placements, fences=fences)
+    cib = session.cib().root
+    for node, units in prediction.find_untested(cib, time.time(), [*placements, read_placement(cib)]).items():
+        message = f"not proved: {node} did not run {', '.join(units)} during the drill"
+        session.tell(Warned(message=message, hint=f"`resource move RESOURCE {node}` tests that"))
+    subject = "the fencing" if fences else "the evacuation, but not the fencing,"
+    session.out(f"The drill passed: it proved {subject} of {' '.join(host.name for host in hosts)}.")
+
+
+def _confirm_and_run(session: Session, hosts: Sequence[Host], placements: list[Places], *, fences: bool) -> None:
+    """Predict, confirm and run the turns of some nodes, and add the placements that they lead to."""
     turns = list(predict_turns(session.cib().root, [host.name for host in hosts], read_votes(session), fences=fences))
     session.out("\n".join(_describe_plan(turns, fences=fences)))
     if fences and not hosts[0].settings.embedded:
@@ -74,7 +93,7 @@ def drill(session: Session, words: Arguments) -> None:
         session.out("If this host goes down during the drill, that is the cause.")
     verb = "reboots" if fences else "evacuates"
     session.confirm(f"This {verb} {' '.join(host.name for host in hosts)} and interrupts their services. Continue")
-    Drill(session, fences=fences).run(hosts, turns)
+    Drill(session, placements, fences=fences).run(hosts, turns)
 
 
 def _choose_hosts(session: Session, names: list[str], proved: Sequence[str], *, fences: bool) -> list[Host]:
@@ -147,17 +166,17 @@ def _read_boot(host: Host) -> str:
 class Drill:
     """A confirmed drill. Every method may raise HashellError."""
 
-    def __init__(self, session: Session, *, fences: bool) -> None:
+    def __init__(self, session: Session, placements: list[Places], *, fences: bool) -> None:
         self._session, self._fences = session, fences
         self._cluster, self._hosts = WatchedCluster(session), all_hosts(session.environ())
         self._failures = set(session.board().failures)
-        self._placements: list[Places] = []
+        self._placements = placements
         self._boots: dict[str, str] = {}  # of all hosts, before the current turn
         self._standby = ""  # the node that the drill has put in standby
         self._absent = ""  # the node that was fenced and has not rejoined
 
     def run(self, hosts: Sequence[Host], turns: Sequence[Turn]) -> None:
-        """Test the nodes in turn, and report what was proved and what was not."""
+        """Test the nodes in turn, and wait until the cluster is healthy again."""
         session = self._session
         for host, confirmed in zip(hosts, turns):
             with self._exclude_others(), self._connect_beside(host):
@@ -172,12 +191,6 @@ class Drill:
                     cause = "it was evacuated first" if turn.stateful else "it had no resource to move"
                     session.tell(Warned(message=f"not proved: a failover after the loss of {host.name}, as {cause}"))
         self._wait_healthy()
-        cib = session.cib().root
-        for node, units in prediction.find_untested(cib, time.time(), [*self._placements, read_placement(cib)]).items():
-            message = f"not proved: {node} did not run {', '.join(units)} during the drill"
-            session.tell(Warned(message=message, hint=f"`resource move RESOURCE {node}` tests that"))
-        proved = "the fencing" if self._fences else "the evacuation, but not the fencing,"
-        session.out(f"The drill passed: it proved {proved} of {' '.join(host.name for host in hosts)}.")
 
     @contextmanager
     def _exclude_others(self) -> Iterator[None]:

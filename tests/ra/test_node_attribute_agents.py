@@ -209,7 +209,7 @@ while :; do sleep 1; done""",
 )
 def test_a_resource_started_by_pacemakers_or_an_earlier_agent_is_found(tmp_path: Path, agent: str, file: str) -> None:
     """Removing Pacemaker's package, or upgrading hashell, replaces the agent of a running resource."""
-    for name in ("attrd_updater", "ping", "sleep"):
+    for name in ("attrd_updater", "ping"):
         (tmp_path / name).symlink_to("/bin/true")
     env = {"PATH": f"{tmp_path}:/usr/bin:/bin", "HA_VARRUN": str(tmp_path), "OCF_RESOURCE_INSTANCE": "r",
            "OCF_RESKEY_host_list": "127.0.0.1", "OCF_RESKEY_use_fping": "0"}  # fmt: skip

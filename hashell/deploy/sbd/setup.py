@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
@@ -45,12 +45,17 @@ def new_setup(
     *,
     quorum_device: bool = False,
     token_ms: int | None = None,
+    names: Collection[str] = (),
 ) -> Setup:
     """Build a new SBD configuration for the given disks and watchdog (a device path or driver name).
 
-    A disk that other nodes already use for SBD keeps its header and timeouts. Raises HashellError.
+    A disk that other nodes already use for SBD keeps its header and timeouts. `names` are the node names, if the
+    cluster exists. Raises HashellError.
     """
     host_operations.check_programs(hosts)
+    for host in hosts:
+        if mismatch := describe_name_mismatch(host.run("uname -n").stdout.decode().strip(), names):
+            warn(progress, *mismatch)
     if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
         warn(
             progress,
@@ -87,7 +92,17 @@ def new_setup_for_running_cluster(
             reason="already-configured",
         )
     token_ms = CorosyncText(hosts[0].conf()).compute_token()
-    return new_setup(progress, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]), token_ms=token_ms)
+    has_device, names = has_quorum_device(hosts[0]), [host.name for host in hosts]
+    return new_setup(progress, hosts, devices, watchdog, quorum_device=has_device, token_ms=token_ms, names=names)
+
+
+def describe_name_mismatch(uname: str, names: Collection[str]) -> tuple[str, str] | None:
+    """Return the message and the remedy if a host name has a domain that its node name lacks."""
+    name = uname.partition(".")[0]
+    if name == uname or uname in names:
+        return None
+    message = f"sbd knows the node {name} as {uname}, so it cannot fence it"
+    return message, f"on that host, before sbd starts: hostnamectl set-hostname {name}"
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:

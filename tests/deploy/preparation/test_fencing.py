@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 
 from hashell.deploy.preparation.fencing import Ipmi, Redfish
+from hashell.deploy.sbd.setup import describe_name_mismatch
 from hashell.model.diagnostics import Severity
 from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
 from tests.lab.harness.redfish import PASSWORD, Controller, Power
@@ -70,3 +71,11 @@ def test_other_distribution_is_told_what_to_install(tmp_path):
     problems = list(inspect_pair(tmp_path, b"x", site=site).check_distribution())
     assert len(problems) == 2
     assert "fence-agents-redfish" in problems[0].remedy()
+
+
+@pytest.mark.parametrize(
+    ("uname", "node", "is_usable"),
+    [("a", "a", True), ("a.example.com", "a.example.com", True), ("a.example.com", "a", False)],
+)
+def test_sbd_needs_the_node_name_as_host_name(uname, node, is_usable):
+    assert (describe_name_mismatch(uname, [node]) is None) == is_usable

@@ -36,11 +36,24 @@ def build_timeline(
             edits = [event for event in simultaneous if event.id is EventId.CONFIGURATION_CHANGED]
             episodes[-1:-1] = [edits]
             simultaneous = [event for event in simultaneous if event not in edits]
+        for event in list(simultaneous):
+            if (loss := _find_loss(event, episodes[:-1])) and not any(each.bad for each in episodes[-1]):
+                loss.append(event)
+                simultaneous.remove(event)
         if episodes[-1] and any(_begins_episode(event, episodes[-1]) for event in simultaneous):
             episodes[-1:] = _split_before_symptoms(episodes[-1], when)
         episodes[-1] += simultaneous
     ordered = sorted(filter(None, episodes), key=lambda episode: episode[0].when)
     return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(ordered)]}
+
+
+def _find_loss(event: Event, episodes: Sequence[list[Event]]) -> list[Event] | None:
+    """Return the recent episode that left the target of a successful fencing down, if the event is such a fencing."""
+    for episode in reversed(episodes) if event.id is EventId.FENCING_SUCCEEDED else ():
+        changes = [each for each in episode if each.id is EventId.NODE_CHANGED and each.subject == event.subject]
+        if changes:
+            return episode if changes[-1].bad and event.when - changes[-1].when <= QUIET_SECONDS else None
+    return None
 
 
 def _awaits_fencing(episode: Sequence[Event]) -> bool:

@@ -101,3 +101,11 @@ def test_a_change_before_the_fencing_does_not_split_a_failover():
         EventId.NODE_CHANGED.create("offline", when=21, bad=True, node="a", state="offline"),
         change("web", 22),
     ) == [("edited", 1), ("unclean", 4)]
+
+
+def test_a_fencing_belongs_to_the_loss_even_if_the_node_was_never_seen_unclean():
+    assert summarize(
+        EventId.NODE_CHANGED.create("offline", when=1, bad=True, node="a", state="OFFLINE"),
+        EventId.CONFIGURATION_CHANGED.create("replicas", when=4),
+        EventId.FENCING_SUCCEEDED.create("fenced", when=7, node="a"),
+    ) == [("replicas", 1), ("offline", 2)]

@@ -92,7 +92,7 @@ def ensure_local_key(progress: ProgressCallback, *, agent: bool = True) -> None:
 def ensure_login(progress: ProgressCallback, host: Host, *, terminal: bool) -> None:
     """Ensure that passwordless ssh to `host` works. Raises HashellError.
 
-    Set `terminal` if the user can be asked for a password. A denied login is then fixed by running ssh-copy-id.
+    Set `terminal` if the user can be asked for a password. A denied login is then fixed by authorizing a key.
     """
     _repair_login(progress, host, _try_login(host), terminal=terminal)
 
@@ -103,14 +103,9 @@ def _repair_login(
     if reached.returncode != _UNREACHED:
         return
     if _is_denied(reached) and terminal:
-        if host.login.needs_sudo:
-            _sync_keys(progress, this_host(), [], [])
-        else:
+        if not host.login.needs_sudo:
             ensure_local_key(progress)
-        with needing_ssh(host.name):
-            copied = subprocess.run(["ssh-copy-id", *_ACCEPT_NEW, "--", host.login.destination])
-        if copied.returncode == 0:
-            mark_changed(progress)
+        if _authorize_by_password(progress, host):
             return
     raise host.explain_unreachable(reached.stderr)
 

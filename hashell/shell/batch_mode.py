@@ -78,6 +78,7 @@ class ScriptRun:
         self._code = ExitCode.OK
         self._failures: list[str] = []
         self._commits: list[str] = []
+        self._host_changes: list[str] = []
 
     def run(self) -> ExitCode:
         """Run the commands, commit pending changes, and return the exit code of the first failure."""
@@ -87,7 +88,7 @@ class ScriptRun:
                 self._record("the end of the script", partial(finish, session))
                 # If the only event is an error in the last line, a summary would just repeat it.
                 only_last = session.place is not None and self._failures == [f"line {session.place.line}"]
-                if self._failures and (self._commits or not only_last):
+                if self._failures and (self._commits or self._host_changes or not only_last):
                     self._summarize()
             else:
                 discarded = ", and the pending changes were not committed" if session.pending else ""
@@ -136,10 +137,12 @@ class ScriptRun:
         session = self._session
         count, space = session.connection.change_count, session.working_copy
         versions = (space.original, space.config) if space is not None else None
+        host_count = session.host_change_count
         try:
             code = work()
         finally:  # Ctrl-C most often comes while -w waits, which is after the commit
-            if session.connection.change_count > count:
+            host_changes = session.host_change_count - host_count
+            if session.connection.change_count > count + host_changes:
                 if session.pending:  # a command of another level has made the change
                     versions = None
                 else:
@@ -148,6 +151,8 @@ class ScriptRun:
                 shadow = session.environ().get("CIB_shadow")
                 target = f", with the shadow CIB {shadow} in use" if shadow else ""
                 self._commits.append(f"{where} ({_join(names) or session.command}{target})")
+            elif host_changes:
+                self._host_changes.append(where)
         if code is not ExitCode.OK:
             self._failures.append(where)
             self._code = self._code or code
@@ -160,7 +165,8 @@ class ScriptRun:
         verb = "would be" if self._session.options.dry_run else "were"
         commits = f"changes {verb} committed at {_join(self._commits)}" if self._commits else "no change was committed"
         subject = f"dry run of {self._file} on a copy" if self._session.options.dry_run else self._file
-        summary = "; ".join(filter(None, (failures, ending, commits)))
+        hosts = f"only hosts {verb} changed at {_join(self._host_changes)}" if self._host_changes else ""
+        summary = "; ".join(filter(None, (failures, ending, commits, hosts)))
         self._session.output.tell(Note(message=f"{subject}: {summary}"), stderr=True)
 
 

@@ -82,6 +82,7 @@ class Session(Context):
         self.standing: list[str] = []  # the level path that the user will be at after the current line
         self.ignore_shadow = False  # `cib use live` has overridden CIB_shadow
         self.has_failed_switch = False  #: a script failed to select the CIB that its next commands are meant for
+        self.host_change_count = 0  #: how many of the connection's changes were made to hosts, not to the CIB
         self.place: Place | None = None  #: the line of a script that is running
         self.definitions: dict[str, Place] = {}  # the line at which a script defined each id
         self.trial: TrialStatus | None = None  #: what the cibstatus level has loaded and changed
@@ -206,6 +207,7 @@ class Session(Context):
         for diagnostic in diagnostics:
             if isinstance(diagnostic, HostChanged):
                 self.connection.count_change()
+                self.host_change_count += 1
             elif isinstance(diagnostic, Progress):
                 if self.shows_progress:
                     self.output.tell(diagnostic, stderr=True)

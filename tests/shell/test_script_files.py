@@ -9,11 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from hashell.deploy.progress_events import mark_changed
 from hashell.grammar.tokenizer import logical_lines
 from hashell.shell import dispatch, interactive
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
 from hashell.shell.commands.configure import load_command
+from hashell.shell.commands.script import wizards
 from hashell.shell.script_files import check_script
 from hashell.shell.session import Session
 from tests.support.hashellcommand import CIB, Hashell
@@ -252,6 +254,16 @@ def test_interrupted_line_reports_its_commit(hashell: Hashell, monkeypatch: pyte
     interrupt_after(monkeypatch, dispatch, "run_and_wait")
     result = hashell(stdin="node standby node1\nnode standby node2")
     assert result.code == 130 and "committed at line 1 (node standby node1)" in result.err
+
+
+def test_changed_host_is_not_reported_as_a_commit(hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
+    def prepare(session: Session, *arguments: object, **options: object) -> None:
+        mark_changed(session.tell)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(wizards, "_run", prepare)
+    summary = hashell(stdin="node standby node1\nscript run nginx").err
+    assert "committed at line 1 (node standby node1); only hosts were changed at line 2" in summary
 
 
 @pytest.mark.parametrize("words", ["-f p.crm", "configure load update p.crm"])

@@ -68,17 +68,27 @@ class PowerFencing(Preparation):
 
     def _check_parameters(self) -> Iterator[Diagnostic]:
         names = list(self.site.hosts)
-        named = [name for name in sorted(self.controllers) if name in names or self.site.is_complete]
-        if named != names or len(set(self.controllers.values())) < len(self.controllers):
+        if mistake := self._find_wrong_controller():
             example = " ".join(f"{name}=ADDRESS" for name in names)
-            message = f"controllers= must give each of the nodes {', '.join(names)} an address of its own"
-            yield problem(message, f'controllers="{example}"', reason="invalid-value")
+            hint = f'give each node its own: controllers="{example}"'
+            yield problem(f"controllers= {mistake}", hint, reason="invalid-value")
         if self.values["password"]:
             message = "with prepare=yes, the password is not part of the command"
             yield problem(message, "leave out password=, and use password_file=", reason="conflicting-arguments")
         if not self.password:
             message = f"password_file={self.values['password_file']} {self._password_problem}"
             yield problem(message, "write the password into a file that only root can read", reason="cannot-read")
+
+    def _find_wrong_controller(self) -> str:
+        """Return why the controllers do not match the nodes one to one, or ""."""
+        if self.site.is_complete and (unknown := sorted(self.controllers.keys() - self.site.hosts.keys())):
+            return f"names {unknown[0]}, which is not a node"
+        if missing := [name for name in self.site.hosts if name not in self.controllers]:
+            return f"has no address for {', '.join(missing)}"
+        addresses = list(self.controllers.values())
+        if shared := [address for address in addresses if addresses.count(address) > 1]:
+            return f"has the address {shared[0]} more than once"
+        return ""
 
     def _list_targets(self, node: Node) -> list[str]:
         """Return the nodes that a node must be able to fence. Many servers cannot reach their own controller."""

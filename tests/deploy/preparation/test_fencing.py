@@ -46,9 +46,12 @@ def test_unusable_password_file_is_refused(tmp_path, content):
     assert list_reasons(inspect_pair(tmp_path, content)) == ["cannot-read"]
 
 
-@pytest.mark.parametrize("controllers", ["node1=a", "node1=a node3=b", "node1=a node2=a"])
-def test_every_node_needs_its_own_controller(tmp_path, controllers):
-    assert list_reasons(inspect_pair(tmp_path, b"x", controllers=controllers)) == ["invalid-value"]
+@pytest.mark.parametrize(
+    ("controllers", "culprit"), [("node1=a", "node2"), ("node1=a node3=b", "node3"), ("node1=bmc node2=bmc", "bmc")]
+)
+def test_every_node_needs_its_own_controller(tmp_path, controllers, culprit):
+    (found,) = inspect_pair(tmp_path, b"x", controllers=controllers).check()
+    assert found.reason == "invalid-value" and culprit in found.message and "node1" not in found.message
 
 
 def test_password_is_checked_although_a_host_cannot_be_reached(tmp_path, port):

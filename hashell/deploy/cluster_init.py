@@ -369,7 +369,7 @@ def first_start(running: LocalCluster, options: Options, progress: ProgressCallb
     # A user who has completed an interrupted setup by hand may rely on fencing being enabled by default.
     if cluster_property(running, "stonith-enabled") is None and not _has_resources(running):
         running.configure("property stonith-enabled=false\nrsc_defaults resource-stickiness=1 migration-threshold=3\n")
-        if not options.disks:
+        if not (options.disks or options.expects_fencing):
             note(
                 progress,
                 "fencing is off until a device is defined: configure primitive … stonith:…, "

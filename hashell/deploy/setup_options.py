@@ -38,6 +38,7 @@ class Options:
     heuristics: dict[str, str] = field(default_factory=dict)
     terminal: bool = False  # ssh may prompt for a password
     force: bool = False
+    expects_fencing: bool = False  # a later line of the script configures fencing
 
     @property
     def cluster(self) -> str:

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import re
+from types import SimpleNamespace
 
 import pytest
 
 from hashell.authoring.wizards import load_wizard
 from hashell.cli import main
+from hashell.deploy import cluster_init
 from hashell.grammar.render.formatter import format_text
-from hashell.shell.commands.cluster import setup
+from hashell.model.exit_codes import ExitCode
+from hashell.shell.commands.cluster import setup, site_scripts
+from tests.deploy.preparation.sites import StubHost, build_site
 from tests.examples.test_examples import EXAMPLES
 from tests.support.examples import SITE_SCRIPTS
 
@@ -65,3 +70,66 @@ def test_mistake_in_a_later_line_stops_the_script_before_its_first(line, command
     (tmp_path / "site.crm").write_text(f"cluster init -y -n lab\n{line}\n")
     assert main([*command, str(tmp_path / "site.crm")]) != 0
     assert re.search(r"site\.crm:[23]", capsys.readouterr().err)
+
+
+@pytest.mark.parametrize("command", [["-f"], ["--dry-run", "-f"]], ids=["run", "dry-run"])
+def test_missing_sudo_gives_one_error_before_any_host_is_inspected(command, monkeypatch, capsys):
+    monkeypatch.setattr(os, "geteuid", lambda: 1000)
+    monkeypatch.setattr(site_scripts, "survey_new_cluster", lambda *arguments: pytest.fail("hosts were inspected"))
+    assert main([*command, str(SITE_SCRIPTS[0])]) != 0
+    errors = capsys.readouterr().err
+    assert errors.count("error:") == 1 and "sudo" in errors
+
+
+@pytest.fixture
+def run_first_line(tmp_path, monkeypatch, capsys):
+    """Return a function that runs a script on faultless hosts until `cluster init` has started the cluster."""
+
+    def check_init(self, arguments):
+        self._site = build_site(StubHost("node1"))
+        return []
+
+    def build_job(wizard, *arguments):
+        preparation = SimpleNamespace(provides_fencing=wizard.name.startswith("fencing"))
+        return SimpleNamespace(preparation=preparation, problems=[], warnings=[], describe=list)
+
+    def init(session, words):
+        cluster = SimpleNamespace(settle=lambda: None, configure=lambda statements: None)
+        cluster_init.first_start(cluster, setup._options(session, words, "init"), session.tell)
+        return ExitCode.ERROR
+
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    monkeypatch.setattr(site_scripts.Preflight, "_check_init", check_init)
+    monkeypatch.setattr(site_scripts, "Job", build_job)
+    monkeypatch.setattr(setup, "init", init)
+    monkeypatch.setattr(cluster_init.node_control, "start", lambda progress: None)
+    for name in ("enable_running", "cluster_property", "_has_resources"):
+        monkeypatch.setattr(cluster_init, name, lambda *arguments: None)
+
+    def run(*wizards):
+        lines = ["cluster init -y", *(f"script run {words}" for words in wizards)]
+        (tmp_path / "site.crm").write_text("\n".join(lines))
+        main(["-f", str(tmp_path / "site.crm")])
+        return "".join(capsys.readouterr())
+
+    return run
+
+
+NGINX = "nginx prepare=yes ip=192.0.2.100"
+FENCING = "fencing-redfish username=lab password_file=/x controllers=node1=192.0.2.201"
+
+
+def test_init_advises_fencing_unless_a_wizard_will_configure_it(run_first_line):
+    assert "stonith-enabled=true" in run_first_line(NGINX)
+    assert "stonith-enabled=true" not in run_first_line(f"{FENCING} prepare=yes", NGINX)
+
+
+@pytest.mark.parametrize(("option", "warns"), [("", True), ("prepare=no", False)])
+def test_forgotten_preparation_gives_a_warning(run_first_line, option, warns):
+    output = run_first_line(NGINX, f"postgresql-paf ip=192.0.2.104 {option}")
+    assert ("site.crm:3:1: warning" in output) == warns
+
+
+def test_parameter_that_needs_preparation_stops_the_script_before_its_first_line(run_first_line):
+    output = run_first_line(FENCING, NGINX)
+    assert "site.crm:2:1: error" in output and "stonith-enabled=true" not in output

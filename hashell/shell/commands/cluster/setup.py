@@ -88,6 +88,7 @@ def _options(session: Session, words: Arguments, command: str) -> Options:
     options = parse_options(words, command)
     options.terminal = session.terminal and not session.options.decline
     options.force = session.options.force
+    options.expects_fencing = session.expects_fencing
     return options
 
 

@@ -5,10 +5,11 @@ These scripts may create their cluster, so neither can use a copy of the CIB.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from hashell.client.diagnostics import Note
+from hashell.client.diagnostics import Note, Warned, failed
 from hashell.deploy.preparation.site import Site, problem
 from hashell.deploy.prerequisites import refuse, survey_new_cluster
 from hashell.lightclass import replace
@@ -28,7 +29,9 @@ def check_hosts(session: Session, text: str, file: str) -> ExitCode:
     if calls := _parse(session, text, file):
         session.options.strict = True  # each line builds on the previous one
         session.note("checking the hosts")
-        Preflight(session).run(calls)
+        preflight = Preflight(session)
+        preflight.run(calls)
+        session.expects_fencing = preflight.has_fencing_wizard
     return ExitCode.OK
 
 
@@ -72,9 +75,12 @@ class Preflight:
         self._query: CibQuery | None = None
         self._obstacle = ""  # why the remaining wizards cannot be checked in advance
         self._may_fence = False
+        self.has_fencing_wizard = False
 
     def run(self, calls: Sequence[Call]) -> list[str]:
         """Return the description of what the commands would do. Raises HashellError with all problems."""
+        if os.geteuid():
+            raise failed("preparing hosts needs root", "repeat the command with sudo", reason="permission-denied")
         lines = []
         for call in calls:
             count = len(self._problems)
@@ -95,10 +101,23 @@ class Preflight:
             yield from self._check_wizard(call)
         else:
             yield "not simulated"
+            self._warn_if_unprepared(call)
             if call.level in ("configure", "script"):
                 self._may_fence = True
             elif not call.command.read_only and call.level != "options":
                 self._obstacle = self._obstacle or f"`{call.name}` may change the hosts"
+
+    def _warn_if_unprepared(self, call: Call) -> None:
+        """Warn of a wizard that could prepare the hosts, but lacks prepare=. Raises HashellError for a wrong name."""
+        if call.name != "script run" or call.may_prepare_hosts:
+            return
+        request = parse_request(call.arguments)
+        for name in request.given:
+            request.wizard.parameter(name)
+        if request.wizard.preparation:
+            message = f"the wizard {request.wizard.name} will install and prepare nothing"
+            warning = Warned(message=message, hint="add prepare=yes, or prepare=no if the hosts are ready")
+            self._session.tell(warning.copy_with(place=call.place))
 
     def _check_init(self, arguments: Arguments) -> Iterator[str]:
         self._obstacle = "`cluster init` cannot reach all hosts"
@@ -133,6 +152,7 @@ class Preflight:
         site = replace(self._site, has_fencing=self._site.has_fencing or had_fencing)
         job = Job(request.wizard, request.given, site, self._query)
         self._may_fence = had_fencing or job.preparation.provides_fencing
+        self.has_fencing_wizard |= job.preparation.provides_fencing
         self._problems += job.problems
         if not self._problems:
             self._session.tell(*job.warnings)

@@ -113,6 +113,7 @@ class NfsDrbd(Preparation):
     """Replicates an unused disk, creates a file system on it, and configures the NFS server for failovers."""
 
     page = "docs/recipes/nfs.md"
+    service_agents = ("nfsserver", "nfs-server", "nfs-kernel-server")
     needs_fencing = has_replicas = True
 
     def inspect(self) -> None:

@@ -23,6 +23,7 @@ class Nginx(Preparation):
     """Installs nginx, and leaves its start to the cluster. A shared disk must have its file system already."""
 
     page = "docs/recipes/web.md"
+    service_agents = ("nginx",)
 
     def inspect(self) -> None:
         self.needs_fencing = bool(self.values["device"])

@@ -94,6 +94,7 @@ class PostgresqlPaf(Preparation):
     """Makes an existing database, or else a new one, the primary. No database is deleted, except an unused copy."""
 
     page = "docs/recipes/postgresql-paf.md"
+    service_agents = ("pgsqlms", "pgsql", "postgresql")
     needs_fencing = has_replicas = True
     version, datadir, port, primary = "", "", _DEFAULT_PORT, ""
 

@@ -16,6 +16,7 @@ from hashell.deploy.host_setup.addresses import is_used
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage, Task
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.query import CibQuery
 
 T = TypeVar("T")
 Interface = IPv4Interface | IPv6Interface
@@ -124,6 +125,7 @@ class Preparation:
     """
 
     page = ""  #: the recipe with the manual steps
+    service_agents: tuple[str, ...] = ()  #: the agents and units that run the service which the tasks stop or change
     needs_fencing = False
     provides_fencing = False
     has_replicas = False
@@ -167,6 +169,15 @@ class Preparation:
                 )
             elif not node.facts.get("systemd"):
                 yield problem(f"{node.name} does not run systemd", "boot it with systemd", reason="systemd-required")
+
+    def check_unmanaged(self, query: CibQuery) -> Iterator[Diagnostic]:
+        """Yield a problem if the cluster runs the hosts' service already, whatever the resource's id."""
+        for primitive in query.primitives():
+            program = re.split(r"[@.]", query.agent(primitive).type)[0]
+            if program in self.service_agents and next(primitive.iterancestors("bundle"), None) is None:
+                name = primitive.get("id")
+                message = f"the cluster runs this service already as {name}, and preparing the hosts would stop it"
+                yield problem(message, f"to change it: configure edit {name}", reason="already-configured")
 
     def list_problems(self) -> list[Diagnostic]:
         """Return every missing prerequisite."""

@@ -66,6 +66,8 @@ class Job:
         self.is_configured = query is not None and self._is_configured(query)
         if query is not None and self.is_configured:
             self.findings = [] if self.command else list(self._compare(query))
+        elif query is not None and (managed := list(self.preparation.check_unmanaged(query))):
+            self.findings = managed
         else:
             self.findings = list(self.preparation.check_distribution()) or self.preparation.list_problems()
             ids = set() if query is None else {each.get("id") for each in query.root.iterfind("configuration//*")}
@@ -87,7 +89,7 @@ class Job:
                 if actual.get(key) != value and key not in ("pcmk_delay_base", "password"):
                     yield problem(
                         f"{name} exists with {key}={actual.get(key, '')}, but the wizard would set {value}",
-                        f"a wizard changes no existing resource: use `configure edit {name}`, or another id=",
+                        f"a wizard changes no existing resource: use `configure edit {name}`",
                         reason="already-configured",
                     )
 

@@ -112,7 +112,8 @@ def _choose_hosts(session: Session, names: list[str], proved: Sequence[str], *, 
         hint = f"on {min(members.keys() - {host.name})}, run `cluster drill {host.name}`"
         if names:
             raise failed(f"{host.name} cannot fence itself and report the result", hint, reason="local-node-named")
-        session.tell(Warned(message=f"{host.name} is left out, because it cannot watch its own fencing", hint=hint))
+        message = f"the drill does not fence {host.name}, which cannot watch its own fencing"
+        session.tell(Warned(message=message, hint=hint))
         hosts.remove(host)
     return sorted(hosts, key=lambda host: main_loop.rank(WatchedCluster(session), host))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
@@ -115,7 +115,10 @@ def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Se
     with ThreadPoolExecutor(1) as pool:
         try:
             for stage in stages:
-                pool.submit(run_stage, stage).result()
+                running = pool.submit(run_stage, stage)
+                while not running.done():  # an endless wait would miss a signal that arrives just before it
+                    wait([running], timeout=0.2)
+                running.result()
         except KeyboardInterrupt:
             interrupted.set()
             note(progress, "the preparation is incomplete, and its services may be stopped; repeat the command")

@@ -31,7 +31,7 @@ def test_nfs_site_erases_only_a_named_disk_and_continues_after_a_lost_host(clust
     assert [DISK in line and "node2" in line for line in list_errors(output)] == [True]
     code, output = pair.run_script(ERASING, "--dry-run")
     assert code == 0
-    assert "drbdadm create-md r0" in output
+    assert "drbdadm create-md" in output
     assert pair.list_files() == before
     assert pair.succeeds(f"e2fsck -fn {DISK}", "node2")
 

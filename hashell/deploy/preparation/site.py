@@ -14,6 +14,7 @@ from hashell.deploy import prerequisites
 from hashell.deploy.host_setup import packages
 from hashell.deploy.host_setup.addresses import is_used
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage, Task
+from hashell.distribution import format_install
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.query import CibQuery
@@ -204,7 +205,7 @@ class Preparation:
         """Return all tasks, beginning with the installation of the packages."""
         names = [name for name in self.list_packages() if name != TOOLS]
         words = ["--no-remove", "--no-install-recommends", *names]
-        script, shown = packages.format_apt_install(*words), f"apt-get update\napt-get install {shlex.join(words)}"
+        script, shown = packages.format_apt_install(*words), format_install(*words, os_release="ID=debian")
         install: list[Task] = [Command(f"install {' '.join(names)}", script, _build_package_test(names), shown=shown)]
         if TOOLS in self.list_packages():  # first, or apt would satisfy the agents' dependencies with Pacemaker
             tools = Call(

@@ -265,7 +265,8 @@ async def test_draft_is_autosaved_and_removed_when_undone(tmp_path: Path, monkey
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         await screen.change(lambda draft: draft.delete("db", force=True))
-        await until(pilot, lambda: drafts.is_dir() and "db" in "".join(path.read_text() for path in drafts.iterdir()))
+        # The hidden file of an atomic write can vanish at any time.
+        await until(pilot, lambda: any("db" in path.read_text() for path in drafts.glob("[!.]*")))
         await press(pilot, "ctrl+z")
         await until(pilot, lambda: not list(drafts.iterdir()))
 

@@ -36,24 +36,11 @@ def build_timeline(
             edits = [event for event in simultaneous if event.id is EventId.CONFIGURATION_CHANGED]
             episodes[-1:-1] = [edits]
             simultaneous = [event for event in simultaneous if event not in edits]
-        for event in list(simultaneous):
-            if (loss := _find_loss(event, episodes[:-1])) and not any(each.bad for each in episodes[-1]):
-                loss.append(event)
-                simultaneous.remove(event)
         if episodes[-1] and any(_begins_episode(event, episodes[-1]) for event in simultaneous):
             episodes[-1:] = _split_before_symptoms(episodes[-1], when)
         episodes[-1] += simultaneous
     ordered = sorted(filter(None, episodes), key=lambda episode: episode[0].when)
     return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(ordered)]}
-
-
-def _find_loss(event: Event, episodes: Sequence[list[Event]]) -> list[Event] | None:
-    """Return the recent episode that left the target of a successful fencing down, if the event is such a fencing."""
-    for episode in reversed(episodes) if event.id is EventId.FENCING_SUCCEEDED else ():
-        changes = [each for each in episode if each.id is EventId.NODE_CHANGED and each.subject == event.subject]
-        if changes:
-            return episode if changes[-1].bad and event.when - changes[-1].when <= QUIET_SECONDS else None
-    return None
 
 
 def _awaits_fencing(episode: Sequence[Event]) -> bool:
@@ -88,11 +75,11 @@ def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
     """
     if event.when - episode[-1].when > QUIET_SECONDS:
         return True
-    is_incident = any(earlier.bad for earlier in episode)
+    is_incident = any(map(_is_trouble, episode))
     is_later = event.when - episode[-1].when > _CONSEQUENCE_SECONDS
     if event.id is EventId.CONFIGURATION_CHANGED:  # a recovery changes it too, as when a promotion is recorded
         return is_incident and is_later
-    if not event.bad:
+    if not _is_trouble(event):
         return False
     if not is_incident:
         return True
@@ -106,8 +93,13 @@ def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
     return not history or (history[-1].kind == "node" and not history[-1].bad)
 
 
+def _is_trouble(event: Event) -> bool:
+    # A fencing has the fencer's timestamp, so it can precede the moment at which the server sees the node's loss.
+    return event.bad or event.id is EventId.FENCING_SUCCEEDED
+
+
 def _is_recent_trouble(event: Event, now: float) -> bool:
-    return event.bad and now - event.when <= _CONSEQUENCE_SECONDS
+    return _is_trouble(event) and now - event.when <= _CONSEQUENCE_SECONDS
 
 
 def _split_before_symptoms(episode: list[Event], now: float) -> tuple[list[Event], list[Event]]:

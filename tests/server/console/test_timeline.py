@@ -103,9 +103,10 @@ def test_a_change_before_the_fencing_does_not_split_a_failover():
     ) == [("edited", 1), ("unclean", 4)]
 
 
-def test_a_fencing_belongs_to_the_loss_even_if_the_node_was_never_seen_unclean():
+@pytest.mark.parametrize("delay", [0.5, 5])
+def test_a_fencing_that_precedes_the_report_of_the_loss_belongs_to_its_episode(delay):
     assert summarize(
-        EventId.NODE_CHANGED.create("offline", when=1, bad=True, node="a", state="OFFLINE"),
-        EventId.CONFIGURATION_CHANGED.create("replicas", when=4),
-        EventId.FENCING_SUCCEEDED.create("fenced", when=7, node="a"),
-    ) == [("replicas", 1), ("offline", 2)]
+        EventId.CONFIGURATION_CHANGED.create("edited", when=1),
+        EventId.FENCING_SUCCEEDED.create("fenced", when=4, node="a"),
+        EventId.NODE_CHANGED.create("offline", when=4 + delay, bad=True, node="a", state="OFFLINE"),
+    ) == [("offline", 2), ("edited", 1)]

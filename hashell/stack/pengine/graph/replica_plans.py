@@ -8,7 +8,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
-from hashell.model.release import VERSION
 from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
@@ -36,7 +35,7 @@ _RECORDING_AGENTS = ("pgsql",)
 _ELECTING_AGENTS = ("mariadb",)
 _ELECTED_SCORE = "100"
 #: The releases that ignore the lists. Pacemaker and the releases before 1.4.1 report none.
-_OLDER_RELEASES = {None, "1.4.1"} - {VERSION}
+_OLDER_RELEASES = {None, "1.4.1"}
 
 
 def plan_replica_lists(ws: WorkingSet) -> None:

@@ -1,4 +1,4 @@
-"""PostgreSQL with PAF keeps its writes through a rolling upgrade from the packages of an earlier release."""
+"""PostgreSQL keeps its writes through a rolling upgrade from the packages of an earlier release, and a downgrade."""
 
 from __future__ import annotations
 
@@ -6,37 +6,82 @@ from dataclasses import replace
 
 import pytest
 
+from hashell.model.release import VERSION
 from tests.compat.test_release import RELEASES
 from tests.lab.databases.recipes import RECIPES
 from tests.lab.databases.scenario import Scenario
-from tests.lab.harness.packaged import NEXT, apt, offer
+from tests.lab.harness.packaged import apt, offer, offer_revision
 
 pytestmark = pytest.mark.usefixtures("lab")
 
+PREVIOUS = "1.4.0"
+
 
 def list_upgraded(scenario):
-    return [host for host in scenario.hosts if NEXT in host.run("hashell", "--version", check=True).stdout]
+    return [host for host in scenario.hosts if VERSION in host.run("hashell", "--version", check=True).stdout]
+
+
+def fail_over(scenario):
+    scenario.cut_power()
+    scenario.recover_node()
+
+
+def upgrade_first_node(scenario, first):
+    for host in scenario.hosts:
+        offer(host)
+    with scenario.expect_no_interruption():
+        apt(first, "install", "hashelld")
+    assert list_upgraded(scenario) == [first]
+
+
+def upgrade_other_nodes(scenario, first):
+    with scenario.expect_no_interruption():
+        upgrade = first.run("hashell", "cluster", "upgrade", "-y", "--install", timeout=900)
+        assert upgrade.returncode == 0, upgrade.stdout + upgrade.stderr
+    assert list_upgraded(scenario) == scenario.hosts
+    scenario.check_no_alarm()
+
+
+def downgrade(scenario, host, recipe):
+    offer_revision(host, RELEASES[PREVIOUS])
+    packages = [f"{name}={PREVIOUS}*" for name in recipe.packages if name.startswith("hashell")]
+    daemon = host.run("systemctl", "show", "--property=MainPID", "hashelld", check=True).stdout
+    with scenario.expect_no_interruption():
+        print(apt(host, "install", "--allow-downgrades", *packages))
+    assert host not in list_upgraded(scenario)
+    assert host.run("systemctl", "show", "--property=MainPID", "hashelld", check=True).stdout != daemon
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize("release", ["1.3.0", "1.4.0"])
+@pytest.mark.parametrize("release", ["1.3.0", PREVIOUS])
 def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss(release):
     with Scenario.start(replace(RECIPES["paf"], revision=RELEASES[release])) as scenario:
-        for host in scenario.hosts:
-            offer(host, NEXT)
         first = scenario.primary
-        with scenario.expect_no_interruption():
-            apt(first, "install", "hashelld")
-        assert list_upgraded(scenario) == [first]
+        upgrade_first_node(scenario, first)
 
         # Old nodes fence the new one. Then the new node and an old one take over from the other old one.
         for _ in range(2):
-            scenario.cut_power()
-            scenario.recover_node()
+            fail_over(scenario)
 
-        with scenario.expect_no_interruption():
-            upgrade = first.run("hashell", "cluster", "upgrade", "-y", "--install", timeout=900)
-            assert upgrade.returncode == 0, upgrade.stdout + upgrade.stderr
-        assert list_upgraded(scenario) == scenario.hosts
-        scenario.check_no_alarm()
+        upgrade_other_nodes(scenario, first)
         scenario.switch_over()
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("name", ["paf", "pgsql"])
+def test_a_downgrade_and_a_second_upgrade_lose_no_write(name):
+    """The old release ignores the list of current replicas, so the list is outdated when the new release returns."""
+    recipe = RECIPES[name]
+    with Scenario.start(recipe) as scenario:
+        downgrade(scenario, scenario.primary, recipe)
+        fail_over(scenario)
+
+        for host in list_upgraded(scenario):
+            downgrade(scenario, host, recipe)
+        scenario.check_no_alarm()
+        fail_over(scenario)
+
+        first = scenario.primary
+        upgrade_first_node(scenario, first)
+        upgrade_other_nodes(scenario, first)
+        fail_over(scenario)

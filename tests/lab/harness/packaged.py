@@ -93,9 +93,18 @@ def _build(system: str, source: Path, target: Path, *options: str, tools: Path =
 
 
 def offer(host: Host, version: str = "", source: str = SOURCE) -> None:
-    """Make the packages of one version the only source for a host's apt."""
+    """Make this source tree's packages, optionally under another version, the only source for a host's apt."""
+    _offer(host, repository(version), source)
+
+
+def offer_revision(host: Host, revision: str) -> None:
+    """Make the packages of a git revision the only source for a host's apt."""
+    _offer(host, _build_released_repository(revision), SOURCE)
+
+
+def _offer(host: Host, directory: Path, source: str) -> None:
     shutil.rmtree(host.place(PLACE), ignore_errors=True)
-    shutil.copytree(repository(version), host.place(PLACE))
+    shutil.copytree(directory, host.place(PLACE))
     host.write("/etc/apt/sources.list", "")
     host.write("/etc/apt/sources.list.d/hashell.list", source)
     host.run("apt-get", "update", "-q", check=True)

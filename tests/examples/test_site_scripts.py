@@ -17,6 +17,7 @@ from hashell.shell.commands.cluster import setup, site_scripts
 from tests.deploy.preparation.sites import StubHost, build_site
 from tests.examples.test_examples import EXAMPLES
 from tests.support.examples import SITE_SCRIPTS
+from tests.support.hashellcommand import CIB
 
 ADDRESSES = "node1=192.0.2.201 node2=192.0.2.202"
 RECIPES = {
@@ -43,6 +44,17 @@ def test_wizard_generates_the_configuration_of_the_recipe(example):
     if wizard.has("controllers"):
         given["controllers"] = ADDRESSES
     assert normalize(wizard.generate(given)) == normalize((EXAMPLES / f"{example}.crm").read_text())
+
+
+@pytest.mark.parametrize("name", ["fencing-redfish", "fencing-ipmi"])
+def test_fencing_wizard_keeps_a_longer_timeout(name, tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("CIB_file", str(tmp_path / "cib.xml"))
+    (tmp_path / "cib.xml").write_text(CIB)
+    assert main(["configure", "property", "stonith-timeout=144s"]) == 0
+    assert main(["script", "run", name, "username=lab", "password=secret", f"controllers={ADDRESSES}"]) == 0
+    capsys.readouterr()
+    assert main(["configure", "get_property", "stonith-timeout"]) == 0
+    assert capsys.readouterr().out.strip() == "144s"
 
 
 @pytest.mark.parametrize("path", SITE_SCRIPTS, ids=lambda path: path.stem)

@@ -1,7 +1,7 @@
 """The format for streaming cluster status between hosts: NUL-terminated XML frames.
 
 A frame is a CIB, a fencing history as printed by `stonith_admin --history='*' --output-as=xml`, or an empty keepalive.
-hashell adds the daemons' state to the fencing frame, as JSON. Releases up to 1.4.0 know only that frame's XML: the
+hashell adds the daemons' state to the fencing frame, as JSON. Releases up to 1.4.1 know only that frame's XML: the
 history, any hung controller and the votes. XML cannot contain NUL, so a shell loop around Pacemaker's tools can also
 write frames.
 """

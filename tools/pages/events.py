@@ -45,7 +45,7 @@ All values are strings, and empty fields are omitted. Lists are separated by spa
 | `joined`, `left`, `node_ids` | Corosync node ids |
 | `outcome` | `ok`, `failed` or `cancelled` |
 | `rc`, `status`, `result` | The agent's exit code, Pacemaker's execution status, and both in words |
-| `reason`, `output` | The exit reason, and the [redacted output](../operate/troubleshooting.md#evidence-of-failures) |
+| `reason`, `output` | The exit reason, and the [redacted output](diagnosis.md#evidence-of-failures) |
 | `executor`, `client` | The node that used the fence device, and the requester |
 | `input`, `actions` | The saved scheduler input, and the number of actions |
 """

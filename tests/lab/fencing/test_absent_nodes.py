@@ -63,6 +63,11 @@ class Cluster:
     def _conf(self) -> str:
         return peerlab.peerlab("conf", "3", "udpu", "1000")
 
+    @property
+    def reboot_action(self) -> str:
+        """The action that the agent records for a reboot, which hashell splits into `off` and `on`."""
+        return "off" if self.ours else "reboot"
+
     def boot(self) -> None:
         for host in self.hosts:
             if self.ours:
@@ -159,7 +164,7 @@ def test_absent_node_is_fenced_once_before_resources_start(cluster: Cluster) -> 
     for number in range(5):
         cluster.hosts[0].run("crm_attribute", "-n", f"x{number}", "-v", "1", check=True)
         cluster.settle()
-    assert cluster.fenced() == ["off node3"]
+    assert cluster.fenced() == [f"{cluster.reboot_action} node3"]
     assert "OFFLINE: [ node3 ]" in cluster.mon()
     assert cluster.state("node3") == {"in_ccm": "0", "crmd": "0", "join": "down", "expected": "down"}
 
@@ -174,7 +179,7 @@ def test_inputs_with_fencing_are_kept_as_warnings(cluster: Cluster) -> None:
     cluster.settle()
     kept = [path.name for host in cluster.hosts for path in host.place("/var/lib/pacemaker/pengine").glob("*.bz2")]
     assert "pe-warn-0.bz2" in kept and not [name for name in kept if "error" in name], kept
-    assert cluster.fenced() == ["off node3"]
+    assert cluster.fenced() == [f"{cluster.reboot_action} node3"]
 
 
 def test_manual_confirmation_lets_resources_start(cluster: Cluster) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import replace
 
 import pytest
@@ -15,6 +17,21 @@ from tests.lab.harness.packaged import apt, offer, offer_revision
 pytestmark = pytest.mark.usefixtures("lab")
 
 PREVIOUS = "1.4.0"
+CALL_TOOL = """tool=$(echo /usr/lib/hashell/lib/*/site-packages/hashell/agenttools/bin/crm_resource)
+while [ -e /run/calling ]; do HASHELL_PYTHON=/usr/lib/hashell/bin/python3 $tool --version || exit; done"""
+
+
+@contextmanager
+def expect_working_tools(host):
+    """Call a tool without pause while the block runs. An agent's monitor would hit a bad moment only now and then."""
+    host.run("touch", "/run/calling", check=True)
+    with ThreadPoolExecutor() as pool:
+        calls = pool.submit(host.run, "sh", "-c", CALL_TOOL, timeout=900)
+        try:
+            yield
+        finally:
+            host.run("rm", "/run/calling")
+    assert calls.result().returncode == 0, calls.result().stderr
 
 
 def list_upgraded(scenario):
@@ -29,7 +46,7 @@ def fail_over(scenario):
 def upgrade_first_node(scenario, first):
     for host in scenario.hosts:
         offer(host)
-    with scenario.expect_no_interruption():
+    with scenario.expect_no_interruption(), expect_working_tools(first):
         apt(first, "install", "hashelld")
     assert list_upgraded(scenario) == [first]
 
@@ -46,7 +63,7 @@ def downgrade(scenario, host, recipe):
     offer_revision(host, RELEASES[PREVIOUS])
     packages = [f"{name}={PREVIOUS}*" for name in recipe.packages if name.startswith("hashell")]
     daemon = host.run("systemctl", "show", "--property=MainPID", "hashelld", check=True).stdout
-    with scenario.expect_no_interruption():
+    with scenario.expect_no_interruption(), expect_working_tools(host):
         print(apt(host, "install", "--allow-downgrades", *packages))
     assert host not in list_upgraded(scenario)
     assert host.run("systemctl", "show", "--property=MainPID", "hashelld", check=True).stdout != daemon

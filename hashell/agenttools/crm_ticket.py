@@ -1,6 +1,6 @@
 """`crm_ticket`: read and write ticket state, for administrators and the booth ticket manager.
 
-Each call makes at most one CIB change (docs/reference/booth.md 4). The cluster itself does not check whether a ticket
+Each call makes at most one CIB change (docs/protocols/booth.md 4). The cluster itself does not check whether a ticket
 has expired, and another site may already hold such a ticket. While booth is not running, booth's resource agent
 therefore calls this tool with --revoke-expired.
 """

@@ -1,6 +1,6 @@
 """The working copy of the CIB that the shell's `configure` commands edit, and `operations.commit` commits.
 
-See docs/reference/crm-language.md 5.1 and 5.3.
+See docs/protocols/crm-language.md 5.1 and 5.3.
 """
 
 from __future__ import annotations

@@ -111,7 +111,7 @@ class CibFile(Cluster):
 
 
 def _bump_version(old: etree._Element, new: etree._Element) -> etree._Element:
-    """Return a copy of `new` with its version incremented as in a live CIB (docs/reference/daemons.md 2.4)."""
+    """Return a copy of `new` with its version incremented as in a live CIB (docs/protocols/daemons.md 2.4)."""
     from hashell.model.cib.merge import are_elements_equal
 
     result = copy.deepcopy(new)

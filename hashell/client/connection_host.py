@@ -1,6 +1,6 @@
 """Finds the cluster node that hosts a remote or guest node's connection, through which requests must be routed.
 
-The operation history shows it, because the connection is a resource named after its node (docs/reference/remote.md
+The operation history shows it, because the connection is a resource named after its node (docs/protocols/remote.md
 5.6).
 """
 

@@ -120,7 +120,7 @@ def new_booth(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: s
 def new_key() -> bytes:
     """Generate a random authentication key for booth.
 
-    The first byte is never 0, because booth disables authentication for such a key (docs/reference/booth.md 1.2).
+    The first byte is never 0, because booth disables authentication for such a key (docs/protocols/booth.md 1.2).
     """
     return bytes([secrets.choice(range(1, 256))]) + secrets.token_bytes(_KEY_BYTES - 1)
 

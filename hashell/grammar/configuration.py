@@ -1,6 +1,6 @@
 """Rendering of a CIB's resources, constraints and other objects as crm statements or XML.
 
-See docs/reference/crm-language.md 3.1 and 4.
+See docs/protocols/crm-language.md 3.1 and 4.
 """
 
 from __future__ import annotations

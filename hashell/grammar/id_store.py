@@ -1,4 +1,4 @@
-"""Generation of ids for XML elements that have none (docs/reference/crm-language.md 3.2)."""
+"""Generation of ids for XML elements that have none (docs/protocols/crm-language.md 3.2)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Object selectors for `show`, `edit` and `save`: ids, globs, type:, tag:, related:, changed, and/or.
 
-See docs/reference/crm-language.md 5.2.
+See docs/protocols/crm-language.md 5.2.
 """
 
 from __future__ import annotations

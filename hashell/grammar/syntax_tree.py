@@ -80,7 +80,7 @@ class Statement:
         return self.keyword == "node"
 
 
-#: Statement keyword -> (element tag, section below `configuration`), docs/reference/crm-language.md 3.1.
+#: Statement keyword -> (element tag, section below `configuration`), docs/protocols/crm-language.md 3.1.
 SECTIONS: dict[str, tuple[str, str]] = {
     "node": ("node", "nodes"),
     "rsc_template": ("template", "resources"),

@@ -1,6 +1,6 @@
 """Tokenizer for continuation lines, comments and shell-style words, with source locations.
 
-Follows docs/reference/crm-language.md 1.1 (text mode) and 1.2 (token mode). Locations are preserved when lines are
+Follows docs/protocols/crm-language.md 1.1 (text mode) and 1.2 (token mode). Locations are preserved when lines are
 joined, so that a diagnostic can point at the physical line.
 """
 

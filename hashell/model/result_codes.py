@@ -1,6 +1,6 @@
 """Execution statuses and OCF exit codes of agent operations, with their display names.
 
-The CIB stores them as `op-status` and `rc-code` (docs/reference/daemons.md 3.7 and 6.2).
+The CIB stores them as `op-status` and `rc-code` (docs/protocols/daemons.md 3.7 and 6.2).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Environment variables for agents (docs/reference/daemons.md 6.2). Callers pass in the inherited environment."""
+"""Environment variables for agents (docs/protocols/daemons.md 6.2). Callers pass in the inherited environment."""
 
 from __future__ import annotations
 

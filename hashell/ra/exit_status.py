@@ -24,7 +24,7 @@ def signal_text(number: int) -> str:
 
 
 def process_outcome(result: ProcessResult, timeout: float) -> OperationResult:
-    """Map an agent's exit to a status, return code and exit reason (docs/reference/daemons.md 6.1, 6.2)."""
+    """Map an agent's exit to a status, return code and exit reason (docs/protocols/daemons.md 6.1, 6.2)."""
     output = result.stderr or result.stdout
     if result.timed_out or result.returncode is None:
         reason = f"Resource agent did not complete within {readable_interval(round(timeout * 1000))}"

@@ -1,6 +1,6 @@
 """Discovery and execution of fence agents, which take their options on stdin.
 
-See docs/reference/daemons.md 5.2.
+See docs/protocols/daemons.md 5.2.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The `lsb` agent class, which runs init scripts as resources (docs/reference/daemons.md 6.3)."""
+"""The `lsb` agent class, which runs init scripts as resources (docs/protocols/daemons.md 6.3)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """The class `ocf`: agents below OCF_ROOT/resource.d/PROVIDER/TYPE and the bundled ones.
 
-See docs/reference/daemons.md 6.2.
+See docs/protocols/daemons.md 6.2.
 """
 
 from __future__ import annotations

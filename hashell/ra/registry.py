@@ -71,7 +71,7 @@ class MetadataCache(Protocol):
 
 
 class AgentRegistry:
-    """Lists, describes and runs the agents of all classes on one node (docs/reference/daemons.md 6.2).
+    """Lists, describes and runs the agents of all classes on one node (docs/protocols/daemons.md 6.2).
 
     `secrets` is the directory of CIB secrets, whose values replace `lrm://` in an action's parameters. An agent's
     metadata XML is cached until the agent's file changes. Pass `texts` to supply that cache, for example one that

@@ -1,4 +1,4 @@
-"""CIB secrets: parameters whose value is kept out of the CIB, in files of the node (docs/reference/daemons.md 5.2).
+"""CIB secrets: parameters whose value is kept out of the CIB, in files of the node (docs/protocols/daemons.md 5.2).
 
 The CIB has `lrm://`. The value is in LRM_SECRETS/RESOURCE/PARAMETER, and its MD5 in PARAMETER.sign. The MD5 detects a
 damaged file; it neither protects the value nor shows that it is current.

@@ -1,6 +1,6 @@
 """The class `service`: an init script where there is one of that name, else a systemd unit.
 
-See docs/reference/daemons.md 6.4.
+See docs/protocols/daemons.md 6.4.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Non-blocking execution of a program in its own process group, with an output limit and a timeout.
 
 Completion means process exit, not end of output, because an agent may leave a server holding the pipes. On timeout, the
-whole group gets SIGKILL (docs/reference/daemons.md 6.1).
+whole group gets SIGKILL (docs/protocols/daemons.md 6.1).
 """
 
 from __future__ import annotations

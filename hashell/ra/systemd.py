@@ -1,6 +1,6 @@
 """The class `systemd`: units as agents. Discovery reads unit files, so it works without a running systemd.
 
-Actions are implemented in `hashell.ra.systemd_jobs`. See docs/reference/daemons.md 6.4.
+Actions are implemented in `hashell.ra.systemd_jobs`. See docs/protocols/daemons.md 6.4.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Starting, stopping and monitoring systemd units over D-Bus (docs/reference/daemons.md 6.4).
+"""Starting, stopping and monitoring systemd units over D-Bus (docs/protocols/daemons.md 6.4).
 
 systemd jobs are asynchronous. Completion is detected by the JobRemoved signal and also by polling, because signals are
 lost while the bus is down.

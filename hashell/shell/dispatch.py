@@ -1,6 +1,6 @@
 """Execution of one command line: level navigation, command lookup, argument parsing and help.
 
-See docs/reference/crm-language.md 1.2 and 8.
+See docs/protocols/crm-language.md 1.2 and 8.
 """
 
 from __future__ import annotations

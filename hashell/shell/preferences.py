@@ -1,6 +1,6 @@
 """User preferences: their names, defaults, validation and file.
 
-See docs/reference/crm-language.md 7.
+See docs/protocols/crm-language.md 7.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Options:
-    """The options of the `hashell` command (docs/reference/crm-language.md 7)."""
+    """The options of the `hashell` command (docs/protocols/crm-language.md 7)."""
 
     force: bool = False
     yes: bool = False

@@ -203,7 +203,7 @@ def ring_numbers() -> Iterator[Case]:
 # ------------------------------------------------------------------ services
 
 
-#: what is behind the header of a service's message (docs/reference/totem.md 5.2 to 5.7)
+#: what is behind the header of a service's message (docs/protocols/totem.md 5.2 to 5.7)
 _HEADER = "<i4xi4x"
 _GROUP_NAME = "I4x128s"
 Sound = Callable[[World], bytes]

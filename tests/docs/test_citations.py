@@ -1,7 +1,7 @@
-"""Every citation of the reference, in code, tests and documents, is a file and a section that exist.
+"""Every citation of a specification, in code, tests and documents, is a file and a section that exist.
 
-The form is `docs/reference/daemons.md 2.4`. In a file whose opening names exactly one document, `section 2.4` below it
-is one of that document; within docs/reference the name of the file is enough, and `§2.4` is a section of the same file.
+The form is `docs/protocols/daemons.md 2.4`. In a file whose opening names exactly one document, `section 2.4` below it
+is one of that document; within docs/protocols the name of the file is enough, and `§2.4` is a section of the same file.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import pytest
 from tools.site.contents import specifications
 
 REPO = Path(__file__).resolve().parents[2]
-REFERENCE = REPO / "docs" / "reference"
+PROTOCOLS = REPO / "docs" / "protocols"
 NAMES = "|".join(page.stem for page in specifications())
 _NUMBER = r"\d+(?:\.\d+)*(?![\w%])"
 #: Numbers may have remarks: `3.7 (requests), 3.8 and 3.10 (cleanup)`.
@@ -39,7 +39,7 @@ _WORTH_READING = re.compile(rf"\b(?:{NAMES})\.md|\bspec(?:ification)?\b|\bsectio
 @cache
 def sections(name: str) -> frozenset[str]:
     """Return the numbers of all headings in a document."""
-    text = (REFERENCE / f"{name}.md").read_text(encoding="utf-8")
+    text = (PROTOCOLS / f"{name}.md").read_text(encoding="utf-8")
     return frozenset(re.findall(r"^#+ (\d+(?:\.\d+)*)[. ]", text, re.MULTILINE))
 
 
@@ -68,8 +68,8 @@ def problems_of_code(text: str) -> Iterator[str]:
     opening, rest = words_of(text)
     named = {match["name"] for match in _CITED.finditer(opening)}
     for match in _CITED.finditer(f"{opening}\n\n{rest}"):
-        if match["folder"] != "docs/reference/":
-            yield f"{match[0]!r} is not written docs/reference/{match['name']}.md"
+        if match["folder"] != "docs/protocols/":
+            yield f"{match[0]!r} is not written docs/protocols/{match['name']}.md"
         yield from unknown(match["name"], match["numbers"])
     for match in _BARE.finditer(f"{opening}\n\n{rest}"):
         if len(named) == 1:
@@ -81,7 +81,7 @@ def problems_of_code(text: str) -> Iterator[str]:
 
 
 def problems_of_page(text: str, folder: Path, name: str = "") -> Iterator[str]:
-    """Yield a page's broken citations. `name` is the page's name in the reference, or '' for another page."""
+    """Yield a page's broken citations. `name` is the page's name if it is a specification, or '' for another page."""
     for match in _CITED.finditer(text):
         path = f"{match['folder'] or ''}{match['name']}.md"
         if not (folder / path).exists() and not (REPO / path).exists():
@@ -108,8 +108,8 @@ def test_citations_in_pages_exist() -> None:
     found = []
     for file in _files("*.md", "docs/**/*.md", "docs/**/*.py", "tests/**/*.toml", "tests/**/*.txt"):
         path = REPO / file
-        within = REFERENCE if REFERENCE in path.parents else path.parent
-        name = path.stem if path.parent == REFERENCE and path.stem != "README" and path.suffix == ".md" else ""
+        within = PROTOCOLS if PROTOCOLS in path.parents else path.parent
+        name = path.stem if path.parent == PROTOCOLS and path.stem != "README" and path.suffix == ".md" else ""
         found += [f"{file}: {said}" for said in problems_of_page(path.read_text(encoding="utf-8"), within, name)]
     assert not found, "\n".join(found)
 
@@ -117,14 +117,14 @@ def test_citations_in_pages_exist() -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        '"""A thing (docs/reference/daemons.md 2.44)."""',
-        '"""A thing (docs/reference/daemons.md 2.4 and 99)."""',
+        '"""A thing (docs/protocols/daemons.md 2.44)."""',
+        '"""A thing (docs/protocols/daemons.md 2.4 and 99)."""',
         '"""A thing (daemons.md 2.4)."""',
         '"""A thing (../shared/spec/daemons.md 2.4)."""',
         '"""A thing (daemons specification, section 2.4)."""',
         '"""A thing."""\n\n#: as in section 2.4\nX = 1\n',
-        '"""A thing (docs/reference/ipc.md 3.2)."""\n\n#: as in\n#: sections 1.1 and 9.9\nX = 1\n',
-        '"""A thing (docs/reference/ipc.md 3.2)."""\n\n\ndef f():\n    """Do it (§3.2)."""\n',
+        '"""A thing (docs/protocols/ipc.md 3.2)."""\n\n#: as in\n#: sections 1.1 and 9.9\nX = 1\n',
+        '"""A thing (docs/protocols/ipc.md 3.2)."""\n\n\ndef f():\n    """Do it (§3.2)."""\n',
     ],
 )
 def test_broken_citation_is_detected(text: str) -> None:
@@ -132,7 +132,7 @@ def test_broken_citation_is_detected(text: str) -> None:
 
 
 def test_valid_citations_are_accepted() -> None:
-    text = '"""A thing (docs/reference/ipc.md 3.2 (CIB), 3.3 and 4.1 to 4.3)."""\n\nX = 1  # section 3.1 says why\n'
+    text = '"""A thing (docs/protocols/ipc.md 3.2 (CIB), 3.3 and 4.1 to 4.3)."""\n\nX = 1  # section 3.1 says why\n'
     assert not list(problems_of_code(text))
-    assert not list(problems_of_page("see ipc.md 3.2", REFERENCE))
-    assert list(problems_of_page("see ipc.md 99", REFERENCE))
+    assert not list(problems_of_page("see ipc.md 3.2", PROTOCOLS))
+    assert list(problems_of_page("see ipc.md 99", PROTOCOLS))

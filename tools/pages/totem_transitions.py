@@ -1,4 +1,4 @@
-"""The state transition table of the Totem membership protocol (docs/reference/totem.md 1.7 to 1.10).
+"""The state transition table of the Totem membership protocol (docs/protocols/totem.md 1.7 to 1.10).
 
 A row that enters the GATHER state includes the reason code that Corosync logs for that transition. The tests check
 every row against the implementation, and docs/internals/membership.md shows the table.

@@ -8,8 +8,7 @@ from pathlib import Path, PurePosixPath
 
 REPO = Path(__file__).resolve().parents[2]
 CONTENTS = PurePosixPath("docs/README.md")
-#: The index of the protocol specifications, which share a directory with the user reference.
-PROTOCOLS = PurePosixPath("docs/reference/README.md")
+PROTOCOLS = PurePosixPath("docs/protocols")
 _ENTRY = re.compile(r"^- \[(?P<title>[^]]+)\]\((?P<target>[^)#]+)\)", re.MULTILINE)
 
 
@@ -44,13 +43,11 @@ def sections() -> list[Section]:
 
 
 def specifications() -> list[PurePosixPath]:
-    """Return the protocol specifications, which the protocol index lists instead of the contents."""
-    links = re.findall(r"\]\(([\w-]+\.md)\)", (REPO / PROTOCOLS).read_text(encoding="utf-8"))
-    listed = {page for section in sections() for _, page in section.pages}
-    return sorted({resolved(PROTOCOLS, link) for link in links} - listed)
+    """Return the protocol specifications, without their index."""
+    return sorted(PROTOCOLS / path.name for path in (REPO / PROTOCOLS).glob("*.md") if path.name != "README.md")
 
 
 def manual_pages() -> list[str]:
     """Return the paths of the top-level pages and of all pages under docs/, except the protocol documents."""
     paths = {str(path.relative_to(REPO)) for pattern in ("*.md", "docs/**/*.md") for path in REPO.glob(pattern)}
-    return sorted(paths - {str(page) for page in (PROTOCOLS, *specifications())})
+    return sorted(path for path in paths if PurePosixPath(path).parent != PROTOCOLS)

@@ -10,7 +10,7 @@ import re
 import shutil
 from pathlib import Path, PurePosixPath
 
-from tools.site.contents import CONTENTS, PROTOCOLS, REPO, resolved, sections, specifications
+from tools.site.contents import CONTENTS, PROTOCOLS, REPO, resolved, sections
 
 HOME = PurePosixPath("README.md")
 _PICTURES = (".svg", ".png")
@@ -39,10 +39,10 @@ def name_of(page: PurePosixPath) -> str:
 def stage(folder: Path, wheel: str) -> None:
     """Write all pages to `folder`. `wheel` is the download offered on the home page, or "" for none."""
     listed = [file for section in sections() for _, file in section.pages]
-    protocols = specifications()
-    pages = [HOME, CONTENTS, *listed, *protocols]
+    pages = [HOME, CONTENTS, *listed]
     names = {page: name_of(page) for page in pages}
-    titles = {page.name: title for section in sections() for title, page in section.pages}
+    # The specifications cite each other by file name, so their links keep it.
+    titles = {page.name: title for section in sections() for title, page in section.pages if page.parent != PROTOCOLS}
     for page in pages:
         text = _DRAWING.sub("", (REPO / page).read_text(encoding="utf-8"))
         pieces = _BLOCK.split(text)
@@ -50,9 +50,7 @@ def stage(folder: Path, wheel: str) -> None:
         text = "".join(pieces)
         if page == HOME:
             text = _home(text, wheel) + _navigation(names)
-        elif page == PROTOCOLS:
-            text += _tree("", [("", names[file]) for file in protocols])
-        if page in (PROTOCOLS, *protocols):
+        elif page.parent == PROTOCOLS:
             text = f"---\nnosearch: true\n---\n{text}"
         target = folder / f"{names[page]}.md"
         target.parent.mkdir(parents=True, exist_ok=True)
@@ -107,5 +105,5 @@ def _navigation(names: dict[PurePosixPath, str]) -> str:
 
 
 def _tree(caption: str, pages: list[tuple[str, str]]) -> str:
-    lines = [f"{title} </{name}>" if title else f"/{name}" for title, name in pages]
+    lines = [f"{title} </{name}>" for title, name in pages]
     return "\n".join(["", "```{toctree}", ":hidden:", f":caption: {caption}" if caption else "", "", *lines, "```", ""])

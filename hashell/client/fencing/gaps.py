@@ -1,7 +1,7 @@
 """Finds nodes that currently cannot be fenced, taking the location constraints of fence devices into account.
 
 A node can use a device if the constraints allow it there. The device need not be running: a node in standby or
-maintenance can still use it. This mirrors the fencer's rule (docs/reference/daemons.md 5.1).
+maintenance can still use it. This mirrors the fencer's rule (docs/protocols/daemons.md 5.1).
 """
 
 from __future__ import annotations

@@ -195,7 +195,7 @@ def restore(host: Host, path: str, data: bytes) -> None:
 def free_slots(host: Host, path: str, names: Sequence[str]) -> None:
     """Free the SBD disk slots of permanently removed nodes by zeroing their slot and mailbox sectors.
 
-    See docs/reference/sbd.md 1.2.
+    See docs/protocols/sbd.md 1.2.
     """
     listed = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} list").stdout.decode("utf-8", "replace")
     gone = {name.lower() for name in names}

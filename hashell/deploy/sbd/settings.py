@@ -26,7 +26,7 @@ _UNIT_SECONDS = 90
 
 @dataclass(frozen=True)
 class Timeouts:
-    """The timeouts in an SBD disk header, in seconds (docs/reference/sbd.md 1.1 and 2), with crmsh's defaults."""
+    """The timeouts in an SBD disk header, in seconds (docs/protocols/sbd.md 1.1 and 2), with crmsh's defaults."""
 
     watchdog: int = 15
     allocate: int = 2
@@ -105,7 +105,7 @@ def read_dump(text: str) -> Header | None:
 
 
 def stonith_timeout(timeouts: Timeouts, ring: int) -> int:
-    """Return the stonith-timeout, in seconds, that SBD fencing requires (docs/reference/sbd.md 2).
+    """Return the stonith-timeout, in seconds, that SBD fencing requires (docs/protocols/sbd.md 2).
 
     `ring` is the sum of Corosync's token and consensus timeouts.
     """

@@ -1,4 +1,4 @@
-"""Warns about `id-ref` attributes that the scheduler ignores (docs/reference/scheduler-model.md 2.6).
+"""Warns about `id-ref` attributes that the scheduler ignores (docs/protocols/scheduler-model.md 2.6).
 
 Like Pacemaker 3.0, the scheduler makes a separate copy of a resource's XML if the resource uses a template or is inside
 a clone or bundle. It resolves references only within that copy. An `id-ref` to an attribute set, nvpair or rule

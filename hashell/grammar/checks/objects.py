@@ -1,6 +1,6 @@
 """The semantic check before a commit: agents and their parameters, references, fencing.
 
-See docs/reference/crm-language.md 6.
+See docs/protocols/crm-language.md 6.
 
 Errors can be overridden with `commit force`, except fatal ones; warnings never hold a commit up.
 """

@@ -1,7 +1,7 @@
 """Find ordering cycles: actions that wait for each other, so that a transition containing them cannot finish.
 
 The check reads only the configuration, because a cycle stays hidden while its resources keep running. It follows the
-orderings in docs/reference/scheduler-actions.md 11.2 to 11.4.
+orderings in docs/protocols/scheduler-actions.md 11.2 to 11.4.
 """
 
 from __future__ import annotations

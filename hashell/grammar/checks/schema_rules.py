@@ -1,6 +1,6 @@
 """Reports a configuration's schema violations by the objects of the configure language that contain them.
 
-The errors cannot be forced, because Pacemaker would reject the CIB (docs/reference/crm-language.md 0 and 6).
+The errors cannot be forced, because Pacemaker would reject the CIB (docs/protocols/crm-language.md 0 and 6).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Application of parsed statements to a working copy of the configuration.
 
 Statements from a file (text mode) update existing objects. Statements typed as commands (token mode) create objects
-and receive interactive defaults. See docs/reference/crm-language.md 0 (fact 1), 3.1 and 5.1.
+and receive interactive defaults. See docs/protocols/crm-language.md 0 (fact 1), 3.1 and 5.1.
 """
 
 from __future__ import annotations

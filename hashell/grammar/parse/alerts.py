@@ -1,4 +1,4 @@
-"""The alert statement: path, attributes, selected events and recipients (docs/reference/crm-language.md 2)."""
+"""The alert statement: path, attributes, selected events and recipients (docs/protocols/crm-language.md 2)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Statements about nodes, cluster properties, defaults, tags and fencing levels (docs/reference/crm-language.md 2)."""
+"""Statements about nodes, cluster properties, defaults, tags and fencing levels (docs/protocols/crm-language.md 2)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Constraint statements: location, colocation, order, rsc_ticket and the resource sets in them.
 
-See docs/reference/crm-language.md 2.
+See docs/protocols/crm-language.md 2.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Parser for configure statements. It reports each error with its location and continues with the next statement.
 
-The first word selects the grammar, which is built on first use. See docs/reference/crm-language.md 2.
+The first word selects the grammar, which is built on first use. See docs/protocols/crm-language.md 2.
 """
 
 from __future__ import annotations

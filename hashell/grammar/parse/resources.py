@@ -1,4 +1,4 @@
-"""Resource statements: primitive, rsc_template, group, clone, ms, bundle (docs/reference/crm-language.md 2)."""
+"""Resource statements: primitive, rsc_template, group, clone, ms, bundle (docs/protocols/crm-language.md 2)."""
 
 from __future__ import annotations
 

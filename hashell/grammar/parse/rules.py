@@ -1,6 +1,6 @@
 """Rules and attribute sets: `rule …` expressions and the sets that may begin with them.
 
-See docs/reference/crm-language.md 2 and 3.3.
+See docs/protocols/crm-language.md 2 and 3.3.
 """
 
 from __future__ import annotations

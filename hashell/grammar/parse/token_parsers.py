@@ -1,6 +1,6 @@
 """The terminals and small building blocks of the grammar: words, ids, scores, name=value pairs.
 
-See docs/reference/crm-language.md 1.3.
+See docs/protocols/crm-language.md 1.3.
 
 The input of every grammar is a statement's words joined by SEP, so that a quoted word with blanks is one token
 and pyparsing's white space is SEP alone. Importing this module imports pyparsing: the parser does so on first use.

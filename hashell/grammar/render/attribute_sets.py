@@ -1,4 +1,4 @@
-"""Rendering of attribute sets, rules, scores and comments (docs/reference/crm-language.md 4)."""
+"""Rendering of attribute sets, rules, scores and comments (docs/protocols/crm-language.md 4)."""
 
 from __future__ import annotations
 

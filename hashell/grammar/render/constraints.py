@@ -1,6 +1,6 @@
 """Constraints and fencing levels as text: resource sets with their brackets, scores, targets.
 
-See docs/reference/crm-language.md 4.
+See docs/protocols/crm-language.md 4.
 """
 
 from __future__ import annotations

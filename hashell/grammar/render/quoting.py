@@ -1,4 +1,4 @@
-"""Quoting of values in rendered statements (docs/reference/crm-language.md 1.4)."""
+"""Quoting of values in rendered statements (docs/protocols/crm-language.md 1.4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rendering of CIB elements as single-line or multi-line statements (docs/reference/crm-language.md 4)."""
+"""Rendering of CIB elements as single-line or multi-line statements (docs/protocols/crm-language.md 4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Evaluation of ACLs for reading and changing the CIB (docs/reference/daemons.md 2.8).
+"""Evaluation of ACLs for reading and changing the CIB (docs/protocols/daemons.md 2.8).
 
 Each permission flags the elements that its XPath selects, and flags accumulate. A check walks from an element to the
 root. The first level with a relevant flag decides, and deny takes precedence. Without one, access is denied.

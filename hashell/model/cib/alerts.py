@@ -1,6 +1,6 @@
 """Alert configuration, and the environment variables passed to alert agents.
 
-See docs/reference/daemons.md 6.6.
+See docs/protocols/daemons.md 6.6.
 """
 
 from __future__ import annotations

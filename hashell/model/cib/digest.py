@@ -1,7 +1,7 @@
 """MD5 digests for comparing CIB copies and operation histories between nodes.
 
 Version 1 is used for the signature of cib.xml and for operation digests, version 2 for patchsets and comparison with
-the DC (docs/reference/daemons.md 2.1). The format dictates MD5; it is not a security measure.
+the DC (docs/protocols/daemons.md 2.1). The format dictates MD5; it is not a security measure.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The CIB as a tree: its sections, call options, result codes and the empty document.
 
-docs/reference/daemons.md 2.1 (empty CIB), 2.2 (options and codes) and 2.5 (section lookup).
+docs/protocols/daemons.md 2.1 (empty CIB), 2.2 (options and codes) and 2.5 (section lookup).
 """
 
 from __future__ import annotations

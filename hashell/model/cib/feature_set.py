@@ -1,7 +1,7 @@
 """The CRM feature set that a mixed-version cluster stays compatible with, as recorded in its CIB.
 
 A Pacemaker DC writes its own feature set to the CIB, after which older nodes cannot join. A hashell DC keeps the
-recorded one until the user raises it, so that older nodes can rejoin (docs/reference/daemons.md 1.4).
+recorded one until the user raises it, so that older nodes can rejoin (docs/protocols/daemons.md 1.4).
 """
 
 from __future__ import annotations

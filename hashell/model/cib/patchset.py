@@ -1,4 +1,4 @@
-"""Creation and application of CIB patchsets in format 2 (docs/reference/daemons.md 2.7).
+"""Creation and application of CIB patchsets in format 2 (docs/protocols/daemons.md 2.7).
 
 Children are matched by tag and id. Moves follow Pacemaker's rule: siblings are walked in target order, and a child has
 moved if its old and new index differ, not counting siblings that were deleted, created or already moved. A child that

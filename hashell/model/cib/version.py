@@ -1,4 +1,4 @@
-"""Version arithmetic of a CIB: the three counters, and feature sets (docs/reference/daemons.md 1.4, 2.4 and 2.7)."""
+"""Version arithmetic of a CIB: the three counters, and feature sets (docs/protocols/daemons.md 1.4, 2.4 and 2.7)."""
 
 from __future__ import annotations
 

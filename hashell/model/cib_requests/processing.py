@@ -1,6 +1,6 @@
 """Processing of a CIB request: run the operation on a copy, check and version the result, and build the patchset.
 
-`perform` returns a new tree, so references to the old one stay valid. The steps follow docs/reference/daemons.md 2.4;
+`perform` returns a new tree, so references to the old one stay valid. The steps follow docs/protocols/daemons.md 2.4;
 the operations themselves are in `edit`. Both the CIB manager and the shell's file mode use this module.
 """
 
@@ -29,7 +29,7 @@ _ATTRIBUTE_STEP = re.compile(r"(?:@|attribute::)[\w*-]+\s*\Z")
 class OperationKind:
     """Flags that describe a type of CIB operation, such as whether it modifies the CIB or is privileged.
 
-    See docs/reference/daemons.md 2.2.
+    See docs/protocols/daemons.md 2.2.
     """
 
     modifies: bool = False
@@ -199,7 +199,7 @@ def perform_query(cib: etree._Element, request: CibRequest, around: RequestConte
 def perform(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
     """Execute a write request on a copy of the CIB. The caller must make that copy the current CIB.
 
-    These are steps 1 to 10 of docs/reference/daemons.md 2.4.
+    These are steps 1 to 10 of docs/protocols/daemons.md 2.4.
     """
     work = copy_tree(cib)
     rc, output, work, touched = _operate(work, request, around)

@@ -1,7 +1,7 @@
 """The in-place CIB operations: query, create, modify, delete, replace, erase and bump.
 
 Element and attribute order matter, because every node repeats the operation on its own copy and the copies are compared
-by digest (docs/reference/daemons.md 2.5). The functions return an `Rc` code, and change the tree only if it is 0.
+by digest (docs/protocols/daemons.md 2.5). The functions return an `Rc` code, and change the tree only if it is 0.
 Version counters and checks are handled in `apply`.
 """
 

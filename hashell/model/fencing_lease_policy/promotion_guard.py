@@ -3,7 +3,7 @@
 Pacemaker's scheduler overlooks a promoted group on such a node, although it does count a promoted primitive. It
 therefore promotes another instance of the group. By default hashell's scheduler does the same, because it must give
 Pacemaker's result for the same input. This module adds an option to the input that makes the scheduler count the group.
-See docs/reference/daemons.md 3.9.
+See docs/protocols/daemons.md 3.9.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Conservative estimate of the nodes that the scheduler will consider unclean.
 
-It is needed before the scheduler runs (docs/reference/scheduler-model.md 10.2). A node that is not reported here is
+It is needed before the scheduler runs (docs/protocols/scheduler-model.md 10.2). A node that is not reported here is
 never unclean in the scheduler.
 """
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from hashell.lightclass import dataclass, field
 from hashell.model.result_codes import ExecStatus, OcfCode
 
-# Used when no timeout is configured (docs/reference/scheduler-model.md 9).
+# Used when no timeout is configured (docs/protocols/scheduler-model.md 9).
 DEFAULT_TIMEOUT_MS: Final = 20_000
 _KEY: Final = re.compile(r"(-?\d+):(-?\d+):(-?\d+):(.+)", re.ASCII | re.DOTALL)
 _DEGRADED: Final[dict[int, int]] = {OcfCode.DEGRADED: OcfCode.OK, OcfCode.DEGRADED_PROMOTED: OcfCode.PROMOTED}

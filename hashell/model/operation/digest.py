@@ -1,4 +1,4 @@
-"""Digests of operation parameters, used to detect configuration changes (docs/reference/daemons.md 3.9)."""
+"""Digests of operation parameters, used to detect configuration changes (docs/protocols/daemons.md 3.9)."""
 
 from __future__ import annotations
 

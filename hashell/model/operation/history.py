@@ -1,6 +1,6 @@
 """Creation and interpretation of the `lrm_rsc_op` entries in the CIB's operation history.
 
-Rules and attribute order: docs/reference/daemons.md 3.7 and 3.8.
+Rules and attribute order: docs/protocols/daemons.md 3.7 and 3.8.
 """
 
 from __future__ import annotations
@@ -179,7 +179,7 @@ def read_expected_rc(entry: etree._Element) -> int | None:
 def is_failure(entry: etree._Element) -> bool:
     """Return whether an `<lrm_rsc_op>` records a failure. A probe that finds the resource running does not count.
 
-    See docs/reference/scheduler-model.md 12.3.
+    See docs/protocols/scheduler-model.md 12.3.
     """
     return "_last_failure_" in (entry.get("id") or "") and not _is_conclusive_probe(entry)
 

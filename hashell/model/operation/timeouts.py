@@ -1,6 +1,6 @@
 """Lookup of operation timeouts in the configuration, for use without a transition graph.
 
-It follows the scheduler's rules: docs/reference/scheduler-model.md 8.3 and 9.
+It follows the scheduler's rules: docs/protocols/scheduler-model.md 8.3 and 9.
 """
 
 from __future__ import annotations

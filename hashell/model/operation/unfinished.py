@@ -6,7 +6,7 @@ running promotion could promote a second instance.
 
 The joining node therefore marks the running operation in the resource's last history entry. Any later update of that
 entry invalidates the mark. Pacemaker nodes set no marks, so a hashell DC derives them from the node's previous state in
-the CIB. See docs/reference/daemons.md 3.4.
+the CIB. See docs/protocols/daemons.md 3.4.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The type, default and allowed values of each cluster option, and lookup of its effective value.
 
-See docs/reference/scheduler-model.md 4.
+See docs/protocols/scheduler-model.md 4.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The pcmk_* parameters that the fencer reads for every fence device (docs/reference/daemons.md 5)."""
+"""The pcmk_* parameters that the fencer reads for every fence device (docs/protocols/daemons.md 5)."""
 
 from __future__ import annotations
 

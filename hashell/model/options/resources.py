@@ -1,6 +1,6 @@
 """Options of resources (their meta attributes) and of operations: type, default, values and meaning of each.
 
-See docs/reference/scheduler-model.md 5 and 6.
+See docs/protocols/scheduler-model.md 5 and 6.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The stonith-watchdog-timeout property: how long the cluster waits for a lost node to fence itself.
 
-A watchdog resets a node that hangs or loses quorum. See docs/reference/sbd.md 5.2.
+A watchdog resets a node that hangs or loses quorum. See docs/protocols/sbd.md 5.2.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The precedence and rules of name/value sets (docs/reference/scheduler-model.md 5)."""
+"""The precedence and rules of name/value sets (docs/protocols/scheduler-model.md 5)."""
 
 from __future__ import annotations
 

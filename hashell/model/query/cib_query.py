@@ -1,4 +1,4 @@
-"""Effective agents, attributes, operations and cluster options (docs/reference/scheduler-model.md 4, 8 and 9)."""
+"""Effective agents, attributes, operations and cluster options (docs/protocols/scheduler-model.md 4, 8 and 9)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Inheritance of operations from a resource template (docs/reference/scheduler-model.md 8.3)."""
+"""Inheritance of operations from a resource template (docs/protocols/scheduler-model.md 8.3)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """CIB XML as text, byte for byte as Pacemaker writes it: digests and wire messages depend on the exact form.
 
 The compact form has no white space between elements, attributes in document order, empty elements as `<a/>`
-(docs/reference/daemons.md 1.3).
+(docs/protocols/daemons.md 1.3).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Pacemaker-compatible date handling: an ISO 8601 subset with quirks (docs/reference/scheduler-model.md 6.4, 6.5).
+"""Pacemaker-compatible date handling: an ISO 8601 subset with quirks (docs/protocols/scheduler-model.md 6.4, 6.5).
 
 The current time and the host's UTC offset are passed in as `now`. Only `format_local_time`, which formats for display,
 reads the host's time zone.

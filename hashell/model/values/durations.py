@@ -1,4 +1,4 @@
-"""Time spans in milliseconds, as intervals, timeouts and delays (docs/reference/scheduler-model.md 2.4, 6.5)."""
+"""Time spans in milliseconds, as intervals, timeouts and delays (docs/protocols/scheduler-model.md 2.4, 6.5)."""
 
 from __future__ import annotations
 

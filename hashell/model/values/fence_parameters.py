@@ -1,6 +1,6 @@
 """Parsers for the host lists, host maps and delays of fence devices.
 
-See docs/reference/daemons.md 5.1.
+See docs/protocols/daemons.md 5.1.
 """
 
 from __future__ import annotations

@@ -22,7 +22,7 @@ def sanitize_id(text: str) -> str:
 def sanitize_nvpair_id(text: str) -> str:
     """Make text, such as an attribute name, usable in an nvpair id by replacing invalid characters with dots.
 
-    See docs/reference/daemons.md 4.
+    See docs/protocols/daemons.md 4.
     """
     return _NOT_NAME.sub(".", text)
 

@@ -1,6 +1,6 @@
 """Name/value blocks (`instance_attributes`, `meta_attributes`, …): their order, rules and values.
 
-See docs/reference/scheduler-model.md 5.
+See docs/protocols/scheduler-model.md 5.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Evaluation of CIB rules on node attributes, agents, operations and dates.
 
 Evaluation performs no I/O. A Context supplies the inputs, and records the next time at which the result may change. See
-docs/reference/scheduler-model.md 5.3 and 6.
+docs/protocols/scheduler-model.md 5.3 and 6.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Parsing of integers and booleans in the CIB, as leniently as Pacemaker does.
 
-See docs/reference/scheduler-model.md 2.1, 2.2.
+See docs/protocols/scheduler-model.md 2.1, 2.2.
 """
 
 from __future__ import annotations

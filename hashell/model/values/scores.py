@@ -1,6 +1,6 @@
 """Scores: integers between minus and plus one million, where the ends are infinity.
 
-See docs/reference/scheduler-model.md 2.3.
+See docs/protocols/scheduler-model.md 2.3.
 """
 
 from __future__ import annotations

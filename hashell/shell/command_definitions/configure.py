@@ -1,6 +1,6 @@
 """The shell's `configure` subcommands: definitions such as `primitive`, and commands such as `commit`.
 
-See docs/reference/crm-language.md 5 and 8.
+See docs/protocols/crm-language.md 5 and 8.
 """
 
 from __future__ import annotations

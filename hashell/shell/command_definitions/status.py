@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.shell.command_table import Argument, Command
 
 OUTPUT = "--output-as=text|json|xml selects the output format."
-#: The crm_mon option for each keyword of `status` (docs/reference/crm-language.md 8). The options work directly too.
+#: The crm_mon option for each keyword of `status` (docs/protocols/crm-language.md 8). The options work directly too.
 STATUS_KEYWORDS = {
     "bynode": "-n", "inactive": "-r", "ops": "-o", "timing": "-t", "failcounts": "-f", "verbose": "", "quiet": "",
     "simple": "", "tickets": "-c", "noheaders": "-D", "detail": "-R", "brief": "-b", "full": "-ncrft",

@@ -1,4 +1,4 @@
-"""The table of node attributes: names, their settings and a value for each node (docs/reference/daemons.md 4)."""
+"""The table of node attributes: names, their settings and a value for each node (docs/protocols/daemons.md 4)."""
 
 from __future__ import annotations
 

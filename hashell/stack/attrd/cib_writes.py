@@ -189,7 +189,7 @@ class CibWrites:
 
 
 def build_change_alerts(attribute: Attribute) -> list[Effect]:
-    """Return alerts for the values that changed since the last write (docs/reference/daemons.md 6.6)."""
+    """Return alerts for the values that changed since the last write (docs/protocols/daemons.md 6.6)."""
     effects: list[Effect] = []
     for value in attribute.values.values():
         if value.untold:

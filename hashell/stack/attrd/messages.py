@@ -1,4 +1,4 @@
-"""The messages attribute managers exchange (docs/reference/daemons.md 4; protocol 7)."""
+"""The messages attribute managers exchange (docs/protocols/daemons.md 4; protocol 7)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """The attribute manager of one node, without any I/O.
 
-Design (docs/reference/daemons.md 4):
+Design (docs/protocols/daemons.md 4):
 
 - An update of a local client is broadcast and takes effect when it comes back, on every node alike. A value lives
   in memory on all nodes; one elected *writer* writes changed values to the CIB, one transaction per attribute.

@@ -1,7 +1,7 @@
 """Rewrites `cib_modify` requests so that all nodes increment the CIB version in the same way. No I/O.
 
 Pacemaker 2.1.5 does not increment the epoch when a `cib_modify` creates an element in a named section
-(docs/reference/daemons.md 2.5). Its CIB version would then differ from the other nodes'. Wrapping the new element in
+(docs/protocols/daemons.md 2.5). Its CIB version would then differ from the other nodes'. Wrapping the new element in
 its section's element makes that release increment the epoch too.
 """
 

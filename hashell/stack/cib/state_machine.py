@@ -1,6 +1,6 @@
 """The CIB manager of one node, without any I/O.
 
-Design (docs/reference/daemons.md 2):
+Design (docs/protocols/daemons.md 2):
 
 - A modifying request is broadcast as it is and applied by every node, the sender too, when it comes back in the
   group's total order. So all copies stay equal down to attribute order, and no diff ever travels between nodes.
@@ -328,7 +328,7 @@ class CibCore:
         return [*effects, ReportCaughtUp()] if self.peer_versions.check_caught_up(self.document) else effects
 
     def _dispatch_peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
-        """Dispatch a message by the rules in docs/reference/daemons.md 2.3."""
+        """Dispatch a message by the rules in docs/protocols/daemons.md 2.3."""
         element.set("src", sender)
         op = element.get("cib_op", "")
         kind = operation_kind(op)

@@ -1,4 +1,4 @@
-"""The CIB on disk: cib.xml, its signature and the numbered backups (docs/reference/daemons.md 2.1).
+"""The CIB on disk: cib.xml, its signature and the numbered backups (docs/protocols/daemons.md 2.1).
 
 A power failure never loses a completed write. A save first hard-links the current cib.xml and its signature as backup
 `cib-N.raw`, and records the next backup number. It then writes the new CIB and signature under temporary names, and

@@ -1,4 +1,4 @@
-"""The keys of corosync.conf with their types and ranges (docs/reference/totem.md 6.2 and 6.3)."""
+"""The keys of corosync.conf with their types and ranges (docs/protocols/totem.md 6.2 and 6.3)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The line-based grammar of corosync.conf (docs/reference/totem.md 6.1)."""
+"""The line-based grammar of corosync.conf (docs/protocols/totem.md 6.1)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The link and encryption settings in corosync.conf, with their defaults (docs/reference/totem.md 4.1 and 6.2)."""
+"""The link and encryption settings in corosync.conf, with their defaults (docs/protocols/totem.md 4.1 and 6.2)."""
 
 from __future__ import annotations
 

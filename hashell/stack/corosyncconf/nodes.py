@@ -1,6 +1,6 @@
 """The nodelist of corosync.conf: parsing, validation and identification of the local node.
 
-See docs/reference/totem.md 6.3.
+See docs/protocols/totem.md 6.3.
 """
 
 from __future__ import annotations

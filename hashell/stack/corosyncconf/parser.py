@@ -1,6 +1,6 @@
 """The corosync.conf parser, which yields typed cmap keys and errors with line numbers.
 
-See docs/reference/totem.md 6.1.
+See docs/protocols/totem.md 6.1.
 """
 
 from __future__ import annotations

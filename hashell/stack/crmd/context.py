@@ -259,7 +259,7 @@ class Context:
         """Build the XML message for a request from this controller, such as a join offer.
 
         `sys_from` and `sys_to` name subsystems such as "crmd" or "dc", and `to` names the destination node. See
-        docs/reference/daemons.md 1.4.
+        docs/protocols/daemons.md 1.4.
         """
         if sys_from in ("crmd", "dc"):
             identity = {MARK: self.mark, BOOT: self.boot} if self.boot else {MARK: self.mark}
@@ -298,5 +298,5 @@ class Context:
 
 
 def can_join_dc(dc: str | None, joiner: str | None) -> bool:
-    """Return whether a node with feature set `joiner` may join a DC with `dc` (docs/reference/daemons.md 1.4)."""
+    """Return whether a node with feature set `joiner` may join a DC with `dc` (docs/protocols/daemons.md 1.4)."""
     return feature_set_compatible(dc or "", joiner or "")

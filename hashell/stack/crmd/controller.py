@@ -1,4 +1,4 @@
-"""The cluster controller of one node, as a state machine without I/O (docs/reference/daemons.md 3).
+"""The cluster controller of one node, as a state machine without I/O (docs/protocols/daemons.md 3).
 
 Every node runs a controller, and one of them, the DC, makes the decisions. Messages, membership changes, CIB replies,
 results and timers become inputs of the state machine (`state_tables.py`). `state_machine.py` runs their

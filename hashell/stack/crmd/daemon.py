@@ -2,7 +2,7 @@
 
 It talks to other controllers through the process group `crmd`, serves local clients on the IPC service `crmd`, connects
 to the node's other daemons (`connections/`) and tracks quorum. Exit codes: 0 after a graceful stop, 100 to stay down,
-101 to reset the node, anything else to be restarted (docs/reference/daemons.md 3.11).
+101 to reset the node, anything else to be restarted (docs/protocols/daemons.md 3.11).
 """
 
 from __future__ import annotations

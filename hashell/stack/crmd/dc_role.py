@@ -1,4 +1,4 @@
-"""Taking over and releasing the DC role (docs/reference/daemons.md 3.3)."""
+"""Taking over and releasing the DC role (docs/protocols/daemons.md 3.3)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """The controller's handling of membership changes and DC elections.
 
-See docs/reference/daemons.md 3.3 (elections), 3.5 (departures) and 1.5 (process group and quorum views).
+See docs/protocols/daemons.md 3.3 (elections), 3.5 (departures) and 1.5 (process group and quorum views).
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Routing and handling of messages from peer controllers and local clients.
 
-See docs/reference/daemons.md 1.4, 3.6, 3.7 and 3.10, and for local IPC docs/reference/ipc.md 3.3.
+See docs/protocols/daemons.md 1.4, 3.6, 3.7 and 3.10, and for local IPC docs/protocols/ipc.md 3.3.
 """
 
 from __future__ import annotations

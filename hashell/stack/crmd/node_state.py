@@ -1,4 +1,4 @@
-"""The `<node_state>` entries that the DC maintains in the CIB (docs/reference/daemons.md 3.5)."""
+"""The `<node_state>` entries that the DC maintains in the CIB (docs/protocols/daemons.md 3.5)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class NodeStates:
     def write_all(self) -> None:
         """Write the node list, all node states and quorum to the CIB after the nodes have joined the DC.
 
-        See docs/reference/daemons.md 3.5.
+        See docs/protocols/daemons.md 3.5.
         """
         self.ctx.peers.restore_listed_nodes()
         self.ctx.cib("cib_modify", "nodes", nodes_element(self.ctx.peers.all()), CallOption.CAN_CREATE)
@@ -53,7 +53,7 @@ class NodeStates:
         Return a `<status>` element with the ordinary entries, and a separate list of entries for absent nodes whose
         controller was never seen. The caller may use that list only to update existing CIB entries. A newly created
         entry would lack the `expected` attribute, so the scheduler would consider the node safely down although it may
-        be running resources (docs/reference/scheduler-model.md 10.2).
+        be running resources (docs/protocols/scheduler-model.md 10.2).
         """
         status, glimpsed = etree.Element("status"), []
         for peer in self.ctx.peers.all():
@@ -109,7 +109,7 @@ class NodeStates:
         """Delete a departed node's transient attributes from the CIB, or just the one named by `only`.
 
         After a stall of this controller, the news of the departure may be outdated. If the node is back by then, its
-        attributes are kept, because no daemon would write them again. See docs/reference/daemons.md 3.5.
+        attributes are kept, because no daemon would write them again. See docs/protocols/daemons.md 3.5.
         """
         path = f"//node_state[@uname={xpath_literal(peer.name)}]/transient_attributes"
         if only:

@@ -1,6 +1,6 @@
 """The cluster options that the controller obeys, read from the `crm_config` section.
 
-Their defaults are those of `model/options/cluster.py`; docs/reference/daemons.md 3.1 and 3.9 say what each does.
+Their defaults are those of `model/options/cluster.py`; docs/protocols/daemons.md 3.1 and 3.9 say what each does.
 Durations are seconds.
 """
 

@@ -1,4 +1,4 @@
-"""Controller start-up, option loading and shutdown requests (docs/reference/daemons.md 3.2 and 3.6)."""
+"""Controller start-up, option loading and shutdown requests (docs/protocols/daemons.md 3.2 and 3.6)."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ class Startup:
     def try_started(self) -> None:
         """Finish controller start-up if this node is a cluster member and the cluster options have been read.
 
-        See docs/reference/daemons.md 3.2, step 2.
+        See docs/protocols/daemons.md 3.2, step 2.
         """
         ourselves = self.ctx.peers.get(self.ctx.name)
         if self.ctx.state is not State.STA or self.started or not self._configured:

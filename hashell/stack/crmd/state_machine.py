@@ -1,4 +1,4 @@
-"""The controller's components and the actions of its state machine (docs/reference/daemons.md 3).
+"""The controller's components and the actions of its state machine (docs/protocols/daemons.md 3).
 
 An input is an event such as the loss of the DC. The tables in `state_tables.py` give its next state and
 actions.
@@ -168,7 +168,7 @@ class StateMachine:
     def _enter(self, previous: State, following: State) -> None:
         """Switch the per-state timers and run the entry actions when the controller enters a new state.
 
-        See docs/reference/daemons.md 3.1.
+        See docs/protocols/daemons.md 3.1.
         """
         if following is not State.ELEC and self.election.state is ElectionState.IN_PROGRESS:
             for effect in self.election.reset():

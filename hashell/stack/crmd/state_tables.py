@@ -1,6 +1,6 @@
 """The controller's state machine tables: next states, actions per input, and action order.
 
-The tables follow docs/reference/daemons.md 3.1, without the inputs that this controller never raises. `step()` looks
+The tables follow docs/protocols/daemons.md 3.1, without the inputs that this controller never raises. `step()` looks
 them up, and `state_machine.py` implements the actions.
 """
 

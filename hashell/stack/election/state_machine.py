@@ -1,6 +1,6 @@
 """Leader election within a process group: the DC in crmd, and the writer in attrd.
 
-A candidate broadcasts a *vote* with its round number and its process's CPU time (docs/reference/daemons.md 3.3). A
+A candidate broadcasts a *vote* with its round number and its process's CPU time (docs/protocols/daemons.md 3.3). A
 worse receiver replies with a *no-vote*, and a better one starts its own election. A candidate wins once it has its own
 vote and a no-vote from every other active member. The lower feature set wins, then the higher CPU time, then the name
 that sorts first. A node that lost less than two seconds ago does not challenge, so that a join storm settles.

@@ -30,7 +30,7 @@ from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 
 log = logging.getLogger(__name__)
 
-# The node's configured initial state, online or standby (docs/reference/daemons.md 7).
+# The node's configured initial state, online or standby (docs/protocols/daemons.md 7).
 _START_STATE = "PCMK_node_start_state"
 
 

@@ -1,6 +1,6 @@
 """Fence devices as resources of the executor: start, stop and monitor through the fencer.
 
-See docs/reference/daemons.md 6.5.
+See docs/protocols/daemons.md 6.5.
 """
 
 from __future__ import annotations

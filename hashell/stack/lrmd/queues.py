@@ -1,6 +1,6 @@
 """Per-resource operation queues: ordering, start delays, recurrence and cancellation.
 
-Rules (docs/reference/daemons.md 6.1):
+Rules (docs/protocols/daemons.md 6.1):
 
 - Each resource has one queue in order of arrival and one active operation at most; resources do not wait for each
   other. An operation with a start delay holds the head of its queue until the delay is over.

@@ -1,6 +1,6 @@
 """The executor's sans-I/O core: clients, their requests, and result notifications.
 
-Every message gets a call ID from one counter (docs/reference/ipc.md 3.6). An exec request is answered immediately with
+Every message gets a call ID from one counter (docs/protocols/ipc.md 3.6). An exec request is answered immediately with
 its ID, and its result follows as an event. `queues.py` schedules the operations.
 
 Inputs arrive through `client_request`, `agent_ended`, `failure_suspected` and `timer`.

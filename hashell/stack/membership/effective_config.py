@@ -1,6 +1,6 @@
 """The effective Totem and votequorum settings derived from corosync.conf.
 
-See docs/reference/totem.md 5.6, 6.2.
+See docs/protocols/totem.md 5.6, 6.2.
 """
 
 from __future__ import annotations
@@ -239,7 +239,7 @@ _NOT_SHOWN = ("netmtu", "token_coefficient")
 def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> dict[str, CmapValue]:
     """Return the cmap keys added at runtime: effective settings, and keys that Corosync's clients expect.
 
-    See docs/reference/totem.md 6.4.
+    See docs/protocols/totem.md 6.4.
     """
     effective = compute_totem_values(conf, len(facts_nodes))
     prefix = "runtime.config.totem."

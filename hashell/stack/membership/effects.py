@@ -14,7 +14,7 @@ from hashell.stack.wire.corosync.cpg import Address
 
 
 class Refused(Exception):
-    """A client request was rejected with a cs_error_t (docs/reference/ipc.md 4.1)."""
+    """A client request was rejected with a cs_error_t (docs/protocols/ipc.md 4.1)."""
 
     def __init__(self, code: int) -> None:
         super().__init__(f"refused with cs_error {code}")

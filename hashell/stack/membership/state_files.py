@@ -1,7 +1,7 @@
 """The files in which the membership daemon keeps its state across restarts.
 
 They hold the Totem ring sequence number, the expected votes for `expected_votes_tracking`, the history used to tune
-the token timeout, the survivor record, and a voter's CIB term. See docs/reference/totem.md 1.3, 5.6.
+the token timeout, the survivor record, and a voter's CIB term. See docs/protocols/totem.md 1.3, 5.6.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The scheduler's data model: nodes, resources, constraints, actions and relations.
 
 The classes share one module because they all refer to each other; `working_set` holds the instances of one run. See
-docs/reference/scheduler-model.md 1.
+docs/protocols/scheduler-model.md 1.
 
 List order affects results. A list that the specification prepends to is stored in creation order and iterated with
 `reversed()`, except Location.nodes, which is stored in iteration order. Tables are dicts in insertion order. They are
@@ -294,7 +294,7 @@ class CloneData:
         self.total_clones = 0
         self.ordered = False
         self.child_xml: _Element | None = None
-        self.added_promoted_constraints = False  #: "promotion constrained" (docs/reference/scheduler-actions.md 8.3)
+        self.added_promoted_constraints = False  #: "promotion constrained" (docs/protocols/scheduler-actions.md 8.3)
         self.added_promotion_scores = False
 
 

@@ -1,7 +1,7 @@
 """The scheduler's enumerations and flag bits. Numeric order matters, because code compares them with `<`.
 
 They are plain class constants for speed: a large cluster compares them millions of times. See
-docs/reference/scheduler-model.md 1.1.
+docs/protocols/scheduler-model.md 1.1.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ class TicketLoss:
 
 
 class Act:
-    """Bits of Action.flags (docs/reference/scheduler-actions.md 11.1)."""
+    """Bits of Action.flags (docs/protocols/scheduler-actions.md 11.1)."""
 
     PSEUDO = 0x1
     RUNNABLE = 0x2
@@ -131,7 +131,7 @@ class Act:
 
 
 class Rel:
-    """The flag bits of an ordering between two actions (docs/reference/scheduler-actions.md 11.1)."""
+    """The flag bits of an ordering between two actions (docs/protocols/scheduler-actions.md 11.1)."""
 
     NONE = 0
     ORDERED = 1 << 0

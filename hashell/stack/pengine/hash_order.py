@@ -1,6 +1,6 @@
 """Emulation of GLib's string hash table order, for cases where it affects Pacemaker's output.
 
-See docs/reference/scheduler-actions.md 0.2.
+See docs/protocols/scheduler-actions.md 0.2.
 """
 
 from __future__ import annotations

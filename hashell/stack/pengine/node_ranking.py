@@ -1,6 +1,6 @@
 """Node availability, capacity and ranking for resource placement.
 
-See docs/reference/scheduler-actions.md 0.3, 0.4, 6.3.
+See docs/protocols/scheduler-actions.md 0.3, 0.4, 6.3.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ def compare_capacity(one: Node, two: Node) -> int:
 def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node | None) -> int:
     """Compare two nodes for resource placement. The result is negative if the first is preferred.
 
-    See docs/reference/scheduler-actions.md 6.3.
+    See docs/protocols/scheduler-actions.md 6.3.
     """
     a = one.score if is_node_available(one.node) else -INF
     b = two.score if is_node_available(two.node) else -INF

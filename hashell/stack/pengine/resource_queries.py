@@ -1,6 +1,6 @@
 """Queries for the role, location and activity of primitives, groups, clones and bundles.
 
-See docs/reference/scheduler-actions.md 10.4, 21.
+See docs/protocols/scheduler-actions.md 10.4, 21.
 """
 
 from __future__ import annotations
@@ -162,7 +162,7 @@ def node_attribute(node: Node, name: str, target: str | None, assigned: bool = F
 
     `target` is the value of `container-attribute-target`. If it is "host", a guest node's attribute is read from the
     node that hosts the guest. `assigned` selects the scheduled host instead of the current one. See
-    docs/reference/scheduler-model.md 7.6.
+    docs/protocols/scheduler-model.md 7.6.
     """
     if target is None or target.lower() != "host" or not node.is_guest():
         return node.attrs.get(name)

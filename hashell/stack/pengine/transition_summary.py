@@ -1,7 +1,7 @@
 """The transition summary: each resource's scheduled change (start, stop, move, ...) and its reason.
 
 Compute the summary before the transition graph, as Pacemaker does. The order matters because summarizing can assign a
-node to actions that have none. See docs/reference/scheduler-actions.md 17.2.
+node to actions that have none. See docs/protocols/scheduler-actions.md 17.2.
 """
 
 from __future__ import annotations

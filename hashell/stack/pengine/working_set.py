@@ -45,7 +45,7 @@ class WorkingSet:
         self.accepted = True  # False if the CIB needs a newer scheduler and was not unpacked
         self._init_flags()
         self._init_options()
-        self.nodes: list[Node] = []  #: sorted by name (docs/reference/scheduler-model.md 7.1)
+        self.nodes: list[Node] = []  #: sorted by name (docs/protocols/scheduler-model.md 7.1)
         self.resources: list[Resource] = []  #: top level
         self.templates: dict[str, IdRef | None] = {}
         self.tags: dict[str, IdRef] = {}

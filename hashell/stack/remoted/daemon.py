@@ -258,7 +258,7 @@ def configure_logging(environment: Mapping[str, str], root: logging.Logger) -> N
         root.setLevel(logging.DEBUG)
 
 
-# The check that a remote node self-fences within the cluster's watchdog timeout (docs/reference/sbd.md 3.1).
+# The check that a remote node self-fences within the cluster's watchdog timeout (docs/protocols/sbd.md 3.1).
 
 
 def is_watchdog_sufficient(request: etree._Element, environment: Mapping[str, str], pid_file: Path = PID_FILE) -> bool:

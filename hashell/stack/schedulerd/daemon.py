@@ -1,7 +1,7 @@
 """The scheduler daemon, which serves the IPC endpoint `pengine`.
 
 A request carries the whole CIB, and the reply carries the transition graph and the path of the saved input
-(docs/reference/ipc.md 3.7). Inputs are computed one at a time in a thread, so the daemon stays responsive. A client's
+(docs/protocols/ipc.md 3.7). Inputs are computed one at a time in a thread, so the daemon stays responsive. A client's
 new request supersedes its previous one. Background requests, such as for failover plans, are declined while a real
 transition is pending.
 """

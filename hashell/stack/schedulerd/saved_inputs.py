@@ -1,7 +1,7 @@
 """Saved scheduler inputs: `pe-input-N.bz2`, `pe-warn-N.bz2` and `pe-error-N.bz2`.
 
 Each series wraps at its maximum, and `SERIES.last` holds the next number. Identical consecutive inputs are saved once
-(docs/reference/ipc.md 3.7).
+(docs/protocols/ipc.md 3.7).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The arguments of a fence agent call, from a device's parameters (docs/reference/daemons.md 5.2). Pure."""
+"""The arguments of a fence agent call, from a device's parameters (docs/protocols/daemons.md 5.2). Pure."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Coordination of a fencing operation by its owner: query the peers, delegate, and retry on failure. Pure.
 
-Rules (docs/reference/daemons.md 5.3):
+Rules (docs/protocols/daemons.md 5.3):
 
 - All active fencers are asked which devices they have for the target. Without levels the operation starts as soon as
   a peer that is not the target offers a verified device, else when all have answered or 1.2 x timeout is over. With

@@ -1,6 +1,6 @@
 """A fence device: its parameters, agent capabilities, timeouts and delays. Pure.
 
-See docs/reference/daemons.md 5.1 and 5.2.
+See docs/protocols/daemons.md 5.1 and 5.2.
 """
 
 from __future__ import annotations
@@ -241,7 +241,7 @@ class Device:
         return not itself or allow_self
 
     def options(self, action: str, target: str, nodeid: str) -> list[tuple[str, str]]:
-        """Return the arguments to pass to the fence agent on stdin (docs/reference/daemons.md 5.2).
+        """Return the arguments to pass to the fence agent on stdin (docs/protocols/daemons.md 5.2).
 
         `nodeid` is '' if the target's id is unknown.
         """

@@ -1,7 +1,7 @@
 """Determines which nodes may use each fence device. No I/O.
 
 A node may use any enabled device that is not banned from it, even if the device's resource is not started there. See
-docs/reference/daemons.md 5.1.
+docs/protocols/daemons.md 5.1.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Per-device queues for fence agent runs, with concurrency limits, start delays and retries. Pure.
 
-At most `pcmk_action_limit` actions of a device run at once (docs/reference/daemons.md 5.1). The rest wait in order,
+At most `pcmk_action_limit` actions of a device run at once (docs/protocols/daemons.md 5.1). The rest wait in order,
 with monitors last, because recovery waits for fencing. A monitor that blocks other actions is killed after a few
 seconds and rerun later. A start delay counts from the request and blocks only monitors.
 

@@ -1,6 +1,6 @@
 """The devices registered on this node: registration, agents' metadata, and which of them can fence a target. Pure.
 
-Rules (docs/reference/daemons.md 5.1): a device is registered by the CIB, by an API client, or both, and goes
+Rules (docs/protocols/daemons.md 5.1): a device is registered by the CIB, by an API client, or both, and goes
 when neither has it. Asking which devices can fence a target may need an agent's answer (dynamic list, status), so a
 search ends through a callback once every device has been decided on.
 """

@@ -4,7 +4,7 @@ If no device is named, the capable ones are tried by descending priority until o
 device must succeed too. A power device runs a reboot as `off`, and leaves the `on` to `power_on.py`.
 
 A queued action is skipped if its target has been fenced meanwhile. It still runs if an earlier device of the same
-topology level has already run. See docs/reference/daemons.md 5.1 to 5.3.
+topology level has already run. See docs/protocols/daemons.md 5.1 to 5.3.
 """
 
 from __future__ import annotations
@@ -238,7 +238,7 @@ def _outcome(result: FenceResult) -> Outcome:
     return Outcome(status, result.rc if 0 < result.rc < 256 else 1, result.reason)
 
 
-# Builds the fencer's reply to a query for usable fence devices (docs/reference/ipc.md 3.5). No I/O.
+# Builds the fencer's reply to a query for usable fence devices (docs/protocols/ipc.md 3.5). No I/O.
 
 
 def device_list(

@@ -1,4 +1,4 @@
-"""Synchronization of the fencing history between the nodes' fencers (docs/reference/ipc.md 3.5). No I/O."""
+"""Synchronization of the fencing history between the nodes' fencers (docs/protocols/ipc.md 3.5). No I/O."""
 
 from __future__ import annotations
 

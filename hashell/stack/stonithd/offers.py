@@ -1,4 +1,4 @@
-"""The fence devices that a peer offers for a target in its query reply (docs/reference/daemons.md 5.3). Pure."""
+"""The fence devices that a peer offers for a target in its query reply (docs/protocols/daemons.md 5.3). Pure."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ running. Therefore:
 - No `on` starts while an operation on its node is open, and a new operation kills the agent.
 - A fencer that may have missed an operation waits until it has quorum and has heard from the peers that joined.
 
-See docs/reference/daemons.md 5.3.
+See docs/protocols/daemons.md 5.3.
 """
 
 from __future__ import annotations

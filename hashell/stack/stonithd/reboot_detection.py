@@ -2,7 +2,7 @@
 
 The PIDs that CPG reports are not enough: a rebooted host may reuse a PID, and a new PID does not prove a reboot. Each
 fencer therefore announces a unique id. A request that a node fence itself includes the last known id of that node's
-fencer. From that id, the node can tell whether it has already rebooted. See docs/reference/daemons.md 5.3.
+fencer. From that id, the node can tell whether it has already rebooted. See docs/protocols/daemons.md 5.3.
 """
 
 from __future__ import annotations

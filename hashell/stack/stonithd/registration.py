@@ -1,4 +1,4 @@
-"""Registration of fence devices and levels by clients, outside the CIB (docs/reference/ipc.md 3.5)."""
+"""Registration of fence devices and levels by clients, outside the CIB (docs/protocols/ipc.md 3.5)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Watchdog self-fencing: which nodes support it, and how long to wait for their reset. No I/O.
 
-A watchdog resets a node that hangs or loses quorum (docs/reference/sbd.md 5.2). If no device can fence such a node, the
+A watchdog resets a node that hangs or loses quorum (docs/protocols/sbd.md 5.2). If no device can fence such a node, the
 other nodes wait (docs/internals/timing.md) and then consider it reset. Pacemaker assumes that every node has a
 watchdog, because it refuses to run without sbd while `stonith-watchdog-timeout` is set. Each hashell fencer instead
 announces whether its node has one. A node whose watchdog is absent or unknown is never considered reset.

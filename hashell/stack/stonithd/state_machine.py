@@ -1,6 +1,6 @@
 """The fencer's state machine: client and peer requests, fencing operations and local devices. No I/O.
 
-Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
+Rules: docs/protocols/daemons.md 5; docs/protocols/ipc.md 3.5. In short:
 
 - A fencing operation has one owner, the fencer whose client asked for it; a node's request to fence itself is
   relayed to another one. The same request while one is in flight becomes its duplicate and gets its result.

@@ -1,4 +1,4 @@
-"""Fencing levels: which devices, in which order, fence a node (docs/reference/daemons.md 5.3). Pure."""
+"""Fencing levels: which devices, in which order, fence a node (docs/protocols/daemons.md 5.3). Pure."""
 
 from __future__ import annotations
 

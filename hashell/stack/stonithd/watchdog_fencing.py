@@ -6,7 +6,7 @@ A hashell target that returns with a new process reports whether only its fencer
 but only once, because the report may be wrong.
 
 If the target cannot reset itself, `OwnedOperation.resetting` is cleared without an outcome and the coordinator tries
-other devices. See docs/reference/daemons.md 5.3 and docs/internals/timing.md.
+other devices. See docs/protocols/daemons.md 5.3 and docs/internals/timing.md.
 """
 
 from __future__ import annotations

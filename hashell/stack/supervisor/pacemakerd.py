@@ -1,10 +1,10 @@
 """The `pacemakerd` IPC service, which reports the node's state and accepts shutdown requests.
 
-The service runs in its own process, and gets the state from the supervisor over a socket pair (docs/reference/ipc.md
-3.1, docs/reference/daemons.md 3.11).
+The service runs in its own process, and gets the state from the supervisor over a socket pair (docs/protocols/ipc.md
+3.1, docs/protocols/daemons.md 3.11).
 
 If hashell manages the watchdog, this process feeds it. If sbd does, this process reports a clean shutdown so that sbd
-does not mistake it for a failure (docs/reference/sbd.md 4.3).
+does not mistake it for a failure (docs/protocols/sbd.md 4.3).
 """
 
 from __future__ import annotations
@@ -126,7 +126,7 @@ class PacemakerdService(Daemon[None]):
     # -- requests -----------------------------------------------------------------------------------------
 
     def request(self, client: Client, request: Request) -> None:
-        """Handle a client's IPC request to the pacemakerd service (docs/reference/ipc.md 3.1)."""
+        """Handle a client's IPC request to the pacemakerd service (docs/protocols/ipc.md 3.1)."""
         handler = self.HANDLERS.get(request.element.get("crm_task", ""))
         if handler is not None:
             handler(self, client, request)

@@ -1,4 +1,4 @@
-"""Node panic: reset the host, or kill the node's processes, as fencing would (docs/reference/daemons.md 7)."""
+"""Node panic: reset the host, or kill the node's processes, as fencing would (docs/protocols/daemons.md 7)."""
 
 from __future__ import annotations
 

@@ -85,7 +85,7 @@ def find_unfinished_rotation(settings: NodeSettings) -> list[Diagnostic]:
 def check_sbd(settings: NodeSettings, needed: Path = WITH_SBD, pid_file: Path = sbd.PID_FILE) -> None:
     """Raise HashellError if disk-based SBD is configured but sbd is not running.
 
-    See docs/reference/sbd.md 3.1.
+    See docs/protocols/sbd.md 3.1.
     """
     if not settings.embedded and needed.exists() and not sbd.process(pid_file):
         raise HashellError(NoSbd())

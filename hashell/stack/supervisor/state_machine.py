@@ -1,4 +1,4 @@
-"""The supervisor's state machine. No I/O; see docs/reference/daemons.md 3.11.
+"""The supervisor's state machine. No I/O; see docs/protocols/daemons.md 3.11.
 
 - Daemons are spawned together, in the order of DAEMONS, and each waits for its dependencies. They stop one at a time in
   reverse order, by SIGTERM and after a timeout SIGKILL. A daemon that dies while the controller is still moving

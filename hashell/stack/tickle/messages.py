@@ -1,4 +1,4 @@
-"""The messages of the process group `hashell-tickle`. No I/O; see docs/reference/daemons.md 1.6."""
+"""The messages of the process group `hashell-tickle`. No I/O; see docs/protocols/daemons.md 1.6."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The watchdog of a machine: /dev/watchdog and its ioctl calls (docs/reference/sbd.md 6.1)."""
+"""The watchdog of a machine: /dev/watchdog and its ioctl calls (docs/protocols/sbd.md 6.1)."""
 
 from __future__ import annotations
 

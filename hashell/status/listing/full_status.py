@@ -1,4 +1,4 @@
-"""The whole status of a cluster: nodes, then resources (docs/reference/scheduler-actions.md 18)."""
+"""The whole status of a cluster: nodes, then resources (docs/protocols/scheduler-actions.md 18)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The node list of a status display (docs/reference/scheduler-actions.md 18.1)."""
+"""The node list of a status display (docs/protocols/scheduler-actions.md 18.1)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Formats status output as nested bullet lists, indented by two spaces per level.
 
-See section 18 of docs/reference/scheduler-actions.md.
+See section 18 of docs/protocols/scheduler-actions.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""One resource as a line of a status display (docs/reference/scheduler-actions.md 18.2)."""
+"""One resource as a line of a status display (docs/protocols/scheduler-actions.md 18.2)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The resource list of a status display: groups, clones and bundles (docs/reference/scheduler-actions.md 18.2)."""
+"""The resource list of a status display: groups, clones and bundles (docs/protocols/scheduler-actions.md 18.2)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Changes made to a cluster before it is simulated: nodes, tickets, quorum, failures.
 
-See docs/reference/scheduler-actions.md 23.
+See docs/protocols/scheduler-actions.md 23.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Simulated execution of a transition graph on an in-memory CIB. Actions succeed unless a failure is requested.
 
-See docs/reference/scheduler-actions.md 18.3.
+See docs/protocols/scheduler-actions.md 18.3.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Recording of simulated operation results and node states in a CIB's status section.
 
-See docs/reference/scheduler-actions.md 18.3, 23.
+See docs/protocols/scheduler-actions.md 18.3, 23.
 """
 
 from __future__ import annotations

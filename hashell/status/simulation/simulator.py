@@ -1,6 +1,6 @@
 """Runs one cluster simulation and prints the initial status, the transition and the resulting status.
 
-See section 18 of docs/reference/scheduler-actions.md.
+See section 18 of docs/protocols/scheduler-actions.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The transition summary: what is going to be done to nodes and resources, and why.
 
-See docs/reference/scheduler-actions.md 17.
+See docs/protocols/scheduler-actions.md 17.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Seeded fence devices, topologies and requests for the recording agent, `fence_recorder.sh`.
 
-Configurations in which hashell differs from Pacemaker on purpose (docs/reference/daemons.md 5.5) are not generated.
+Configurations in which hashell differs from Pacemaker on purpose (docs/protocols/daemons.md 5.5) are not generated.
 """
 
 from __future__ import annotations

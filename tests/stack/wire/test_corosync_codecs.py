@@ -122,7 +122,7 @@ def test_replies_have_the_specified_size_and_round_trip(message, size):
 
 
 def test_quorum_events_match_the_capture():
-    """Bytes after the header as the specification records them (docs/reference/ipc.md 4.4)."""
+    """Bytes after the header as the specification records them (docs/protocols/ipc.md 4.4)."""
     nodelist = bytes.fromhex("01000000 00000000 05000000 00000000 01000000" + " 00000000" * 4 + "01000000 00000000")
     event = bytes.fromhex("01000000 00000000 01000000 00000000 05000000 00000000 01000000 01000000 00000000")
     assert quorum.NodelistEvent(1, 5, (1,), (), ()).encode()[24:] == nodelist

@@ -7,7 +7,7 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from tools.site.contents import manual_pages, resolved, sections
+from tools.site.contents import manual_pages, resolved, sections, specifications
 from tools.site.staging import name_of, stage
 
 _UNLISTED = {"README.md", "docs/README.md"}
@@ -23,6 +23,7 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_every_page_is_in_the_contents() -> None:
     listed = {str(page) for section in sections() for _, page in section.pages}
     assert set(manual_pages()) - listed == _UNLISTED
+    assert {str(page) for page in specifications()} <= listed
 
 
 def test_source_paths_map_to_page_names() -> None:
@@ -59,6 +60,5 @@ def test_pictures_fetch_no_fonts(pages: Path) -> None:
 
 
 def test_protocol_pages_are_excluded_from_search(pages: Path) -> None:
-    assert (pages / "reference" / "ipc.md").read_text().startswith("---\nnosearch: true\n---\n")
+    assert (pages / "protocols" / "ipc.md").read_text().startswith("---\nnosearch: true\n---\n")
     assert "nosearch" not in (pages / "reference" / "commands.md").read_text()
-    assert "/reference/ipc" in (pages / "reference" / "index.md").read_text()

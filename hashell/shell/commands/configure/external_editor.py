@@ -1,6 +1,6 @@
 """Handlers of `configure edit` and `filter`, which change the configuration with an external program.
 
-See docs/reference/crm-language.md 5.1.
+See docs/protocols/crm-language.md 5.1.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The handler of `configure load`, which reads crm statements or XML from a file, URL or standard input.
 
-Its methods are update, replace and push. See docs/reference/crm-language.md 5.1.
+Its methods are update, replace and push. See docs/protocols/crm-language.md 5.1.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """DC election priority in a cluster that mixes hashell and Pacemaker nodes. No I/O.
 
-Among controllers with the same feature set, the one that has used the most CPU time wins (docs/reference/daemons.md
+Among controllers with the same feature set, the one that has used the most CPU time wins (docs/protocols/daemons.md
 3.3). A hashell controller would always win, because Python uses more CPU time. hashell therefore reports an adjusted
 time, so that the implementation with the most nodes wins. During a rolling migration, the DC role then passes from one
 implementation to the other only once.

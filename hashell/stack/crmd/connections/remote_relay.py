@@ -1,7 +1,7 @@
 """The cluster node's side of the IPC proxy, through which clients on a remote node reach the cluster daemons.
 
 Each client connection becomes a session with the corresponding local daemon, which may be the controller itself.
-Requests run sequentially so that replies match them. See docs/reference/remote.md 3.
+Requests run sequentially so that replies match them. See docs/protocols/remote.md 3.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The controller's network connections to Pacemaker Remote nodes (docs/reference/remote.md 2).
+"""The controller's network connections to Pacemaker Remote nodes (docs/protocols/remote.md 2).
 
 Each has its own request queue, so none blocks another or the controller. A connection is closed if a request times out,
 because the request's outcome is then unknown.

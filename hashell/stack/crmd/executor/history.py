@@ -1,6 +1,6 @@
 """The controller's in-memory record of a node's resources: registrations, history and running operations.
 
-Pure. The node uploads this history when it joins (docs/reference/daemons.md 3.4 step 6).
+Pure. The node uploads this history when it joins (docs/protocols/daemons.md 3.4 step 6).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Resource operations on the local node, including those that the DC did not request.
 
 A node starts resources from a failover plan, stops resources whose lease expired, and uploads its history when it
-joins. See docs/reference/daemons.md 3.4, 3.7 and 3.8.
+joins. See docs/protocols/daemons.md 3.4, 3.7 and 3.8.
 """
 
 from __future__ import annotations

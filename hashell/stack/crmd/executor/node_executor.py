@@ -1,6 +1,6 @@
 """Running resource operations on one node, and reporting results to the CIB or the requester.
 
-See docs/reference/daemons.md 3.7 (requests, refusals, pending entries), 3.8 (history) and 3.10 (cleanup). A result is
+See docs/protocols/daemons.md 3.7 (requests, refusals, pending entries), 3.8 (history) and 3.10 (cleanup). A result is
 recorded only after the agent's metadata has arrived, because the entry lists the reloadable parameters.
 """
 
@@ -402,7 +402,7 @@ class NodeExecutor:
     def ack(self, op: Operation, asker: Requester) -> None:
         """Send an operation result directly to its requester, bypassing the CIB.
 
-        See docs/reference/daemons.md 3.7.
+        See docs/protocols/daemons.md 3.7.
         """
         origin = DIRECT
         resource = etree.Element("lrm_resource", id=op.resource)
@@ -528,7 +528,7 @@ class NodeExecutor:
 
 
 def _alert_event(done: Operation, node: str) -> AlertEvent:
-    """Build the alert event for a completed resource operation (docs/reference/daemons.md 6.6)."""
+    """Build the alert event for a completed resource operation (docs/protocols/daemons.md 6.6)."""
     result = done.result
     told = {
         "node": node,

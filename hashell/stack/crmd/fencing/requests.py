@@ -1,6 +1,6 @@
 """Requesting fencing, recording its result in the CIB, and reacting when this node is the target.
 
-See docs/reference/daemons.md 5.4. A result counts only for the boot that it ended (`hashell.stack.boots`).
+See docs/protocols/daemons.md 5.4. A result counts only for the boot that it ended (`hashell.stack.boots`).
 """
 
 from __future__ import annotations
@@ -424,7 +424,7 @@ class Fencing:
     def _write_remote(self, node: str) -> None:
         """Record a remote node's fencing time for the scheduler, and purge the node's attributes.
 
-        See docs/reference/daemons.md 5.4.
+        See docs/protocols/daemons.md 5.4.
         """
         self.ctx.emit(AttrdPurge(node))
         self.ctx.remotes.fenced(node)

@@ -1,4 +1,4 @@
-"""The joining node's side of the join protocol (docs/reference/daemons.md 3.4)."""
+"""The joining node's side of the join protocol (docs/protocols/daemons.md 3.4)."""
 
 from __future__ import annotations
 

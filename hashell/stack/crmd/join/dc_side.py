@@ -2,7 +2,7 @@
 
 Each join round has a number, and messages from other rounds are ignored. A node starts in the phase `none`. It is
 `welcomed` once the DC has sent an offer, `integrated` once it has requested to join, `finalized` once the DC has
-acknowledged the request, and `confirmed` once it has confirmed. See docs/reference/daemons.md 3.4.
+acknowledged the request, and `confirmed` once it has confirmed. See docs/protocols/daemons.md 3.4.
 
 Each node repairs the status that it owns in its local CIB when it joins, so the DC acknowledges the requests only after
 the CIBs of the nodes have shown equal digests.

@@ -1,6 +1,6 @@
 """The controller's peer cache: each node's membership, controller presence, expected state and join phase.
 
-Membership comes from the quorum service, and controller presence from CPG (docs/reference/daemons.md 1.5 and 3.5). Join
+Membership comes from the quorum service, and controller presence from CPG (docs/protocols/daemons.md 1.5 and 3.5). Join
 phases are local and never transmitted.
 """
 

@@ -1,7 +1,7 @@
 """Each controller's cache of remote nodes: which are online, and which cluster node hosts the connection.
 
 Remote, guest and bundle nodes are not cluster members. The connection host broadcasts their arrival and departure. The
-DC passes the cache to joining nodes, and reads from the CIB which remote nodes exist. See docs/reference/remote.md 5.7.
+DC passes the cache to joining nodes, and reads from the CIB which remote nodes exist. See docs/protocols/remote.md 5.7.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ restarting. Meanwhile a missing promotion score would demote a promoted instance
 service.
 
 A DC that had the complete CIB knows which attributes were lost, and waits for those. Any other DC waits for the
-attribute `#feature-set`, which every hashell node has and which is written last. See docs/reference/daemons.md 3.9.
+attribute `#feature-set`, which every hashell node has and which is written last. See docs/protocols/daemons.md 3.9.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The `ocf:pacemaker:remote` resource: starting, monitoring, migrating and stopping one connection.
 
-See docs/reference/remote.md 5.1 (actions) and 5.4 (migration). An unexpected disconnect fails all pending operations at
+See docs/protocols/remote.md 5.1 (actions) and 5.4 (migration). An unexpected disconnect fails all pending operations at
 once, because their results would never arrive.
 """
 

@@ -1,7 +1,7 @@
 """Execution of resource operations on a remote node, by the cluster node that is connected to it.
 
 That cluster node also maintains the operation history. Operations that are pending when the connection ends count as
-failed. See docs/reference/remote.md 2.3 and 5.6.
+failed. See docs/protocols/remote.md 2.3 and 5.6.
 """
 
 from __future__ import annotations

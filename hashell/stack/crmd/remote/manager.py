@@ -1,6 +1,6 @@
 """Management of the remote nodes connected to this controller: connections, executors and state reporting.
 
-See docs/reference/remote.md 5.2 (after a start or stop), 5.5 (loss of the connection host) and 5.7.
+See docs/protocols/remote.md 5.2 (after a start or stop), 5.5 (loss of the connection host) and 5.7.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The scheduling pipeline: wait, prepare the input, run the scheduler, start the transition.
 
-See docs/reference/daemons.md 3.9.
+See docs/protocols/daemons.md 3.9.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Analysis of CIB changes for their effect on the running transition (docs/reference/daemons.md 3.9).
+"""Analysis of CIB changes for their effect on the running transition (docs/protocols/daemons.md 3.9).
 
 `analyze_diff` lists a patchset's operation results and deleted history entries in order, up to the first change that
 aborts the transition.

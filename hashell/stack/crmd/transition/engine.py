@@ -1,6 +1,6 @@
 """The DC's transition engine, which fires the actions of a graph and decides when to compute a new one.
 
-See docs/reference/daemons.md 3.9 for aborts and limits.
+See docs/protocols/daemons.md 3.9 for aborts and limits.
 """
 
 from __future__ import annotations

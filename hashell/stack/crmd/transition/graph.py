@@ -1,4 +1,4 @@
-"""The transition graph and its execution state (docs/reference/daemons.md 3.9).
+"""The transition graph and its execution state (docs/protocols/daemons.md 3.9).
 
 A graph is a list of synapses, each of which fires its actions once all its inputs have succeeded. It has no messages or
 timers: the engine takes synapses from `ready()` and reports their results.

@@ -2,7 +2,7 @@
 
 As in Pacemaker, the scheduler delays only starts, not promotions, while a resource's state on some node is unknown. The
 state is unknown if the node has not joined the DC, or if its controller lost the operation history in a restart.
-Without these checks, a second instance could be promoted. See docs/reference/daemons.md 3.9.
+Without these checks, a second instance could be promoted. See docs/protocols/daemons.md 3.9.
 """
 
 from __future__ import annotations

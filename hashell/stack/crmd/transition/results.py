@@ -1,6 +1,6 @@
 """The DC's processing of operation results: confirming actions, aborting transitions and counting failures.
 
-See docs/reference/daemons.md 3.9. Results arrive in CIB diffs or directly from a node.
+See docs/protocols/daemons.md 3.9. Results arrive in CIB diffs or directly from a node.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Throttling of parallel operations by node load and job limits (docs/reference/daemons.md 3.9)."""
+"""Throttling of parallel operations by node load and job limits (docs/protocols/daemons.md 3.9)."""
 
 from __future__ import annotations
 

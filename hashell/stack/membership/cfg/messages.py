@@ -1,4 +1,4 @@
-"""Wire messages of Corosync's cfg (administration) service (docs/reference/totem.md 5.7)."""
+"""Wire messages of Corosync's cfg (administration) service (docs/protocols/totem.md 5.7)."""
 
 from __future__ import annotations
 

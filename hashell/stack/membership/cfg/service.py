@@ -1,6 +1,6 @@
 """Corosync's cfg service, which sends reload, kill and shutdown requests to all members.
 
-See docs/reference/totem.md 5.7.
+See docs/protocols/totem.md 5.7.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""cmap's message on the ring: the configuration version of a node (docs/reference/totem.md 5.3)."""
+"""cmap's message on the ring: the configuration version of a node (docs/protocols/totem.md 5.3)."""
 
 from __future__ import annotations
 

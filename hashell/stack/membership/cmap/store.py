@@ -1,6 +1,6 @@
 """Corosync's cmap service: a node's typed key-value store, change notifications and config_version check.
 
-See docs/reference/totem.md 5.3, 6.4.
+See docs/protocols/totem.md 5.3, 6.4.
 """
 
 from __future__ import annotations
@@ -277,5 +277,5 @@ class Cmap:
 
 
 def is_read_only(name: str) -> bool:
-    """Return whether a cmap key is read-only for clients (docs/reference/totem.md 6.4)."""
+    """Return whether a cmap key is read-only for clients (docs/protocols/totem.md 6.4)."""
     return name.startswith(READ_ONLY_PREFIXES) or name in READ_ONLY_KEYS

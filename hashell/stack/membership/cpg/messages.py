@@ -1,4 +1,4 @@
-"""CPG's messages on the ring (docs/reference/totem.md 5.4)."""
+"""CPG's messages on the ring (docs/protocols/totem.md 5.4)."""
 
 from __future__ import annotations
 

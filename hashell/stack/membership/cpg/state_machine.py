@@ -1,4 +1,4 @@
-"""Closed process groups (CPG): group membership and totally ordered delivery (docs/reference/totem.md 5.4).
+"""Closed process groups (CPG): group membership and totally ordered delivery (docs/protocols/totem.md 5.4).
 
 Every change, including a local one, takes effect when its message is delivered. On a membership change, each node
 removes the processes of lost nodes and learns those of new nodes from their joinlists.

@@ -1,4 +1,4 @@
-"""Authorization of local clients of the Corosync services (docs/reference/ipc.md 2.6).
+"""Authorization of local clients of the Corosync services (docs/protocols/ipc.md 2.6).
 
 Users and groups listed under `uidgid`, in corosync.conf or cmap, may do everything except join the process groups of
 the cluster daemons. Pacemaker adds the cluster user's group (haclient) so that its daemons can connect; the other

@@ -1,4 +1,4 @@
-"""The cfg service for local clients (docs/reference/ipc.md 4.6)."""
+"""The cfg service for local clients (docs/protocols/ipc.md 4.6)."""
 
 from __future__ import annotations
 

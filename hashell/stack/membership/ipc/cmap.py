@@ -1,4 +1,4 @@
-"""The cmap service for local clients (docs/reference/ipc.md 4.2)."""
+"""The cmap service for local clients (docs/protocols/ipc.md 4.2)."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ class CmapService(Service):
     def _run_key_trigger(self, name: str) -> None:
         """Carry out the side effect of setting a special cmap key, such as `runtime.force_gather`.
 
-        See docs/reference/totem.md 6.4.
+        See docs/protocols/totem.md 6.4.
         """
         node, store = self.node, self.node.cmap
         if name == "quorum.cancel_wait_for_all" and store.number_of(name) and node.votes:

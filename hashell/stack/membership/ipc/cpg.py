@@ -1,4 +1,4 @@
-"""The cpg service for local clients (docs/reference/ipc.md 4.3)."""
+"""The cpg service for local clients (docs/protocols/ipc.md 4.3)."""
 
 from __future__ import annotations
 

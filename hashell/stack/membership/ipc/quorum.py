@@ -1,4 +1,4 @@
-"""The quorum service for local clients, event models v0 and v1 (docs/reference/ipc.md 4.4)."""
+"""The quorum service for local clients, event models v0 and v1 (docs/protocols/ipc.md 4.4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The base class of the five Corosync IPC services: connections, replies, errors (docs/reference/ipc.md 4.1)."""
+"""The base class of the five Corosync IPC services: connections, replies, errors (docs/protocols/ipc.md 4.1)."""
 
 from __future__ import annotations
 

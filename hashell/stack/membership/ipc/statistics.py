@@ -1,6 +1,6 @@
 """Runtime counters under Corosync's key names: the stats map and runtime.services.
 
-See docs/reference/ipc.md 4.2. hashell's additions have the prefix stats.hashell: stalls, scheduling latency, ignored
+See docs/protocols/ipc.md 4.2. hashell's additions have the prefix stats.hashell: stalls, scheduling latency, ignored
 packets and packet loss per link.
 """
 

@@ -1,4 +1,4 @@
-"""The votequorum service for local clients (docs/reference/ipc.md 4.5)."""
+"""The votequorum service for local clients (docs/protocols/ipc.md 4.5)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """The quorum service, which reports membership and quorum to local clients and sends no network messages.
 
-See docs/reference/totem.md 5.8.
+See docs/protocols/totem.md 5.8.
 """
 
 from __future__ import annotations

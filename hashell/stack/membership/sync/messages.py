@@ -1,4 +1,4 @@
-"""The two messages of the sync protocol (docs/reference/totem.md 5.2)."""
+"""The two messages of the sync protocol (docs/protocols/totem.md 5.2)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Barrier synchronisation of the services after a membership change (docs/reference/totem.md 5.2).
+"""Barrier synchronisation of the services after a membership change (docs/protocols/totem.md 5.2).
 
 Each member announces its services, and their union is processed in order of service id. In each step, every member
 multicasts that service's state and then a barrier. Once all barriers have arrived, the service activates the new

@@ -1,4 +1,4 @@
-"""Totem's settings and the timeouts derived from them (docs/reference/totem.md 6.2). Times are in seconds."""
+"""Totem's settings and the timeouts derived from them (docs/protocols/totem.md 6.2). Times are in seconds."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Total order on one ring: the regular token, flow control, retransmission and delivery (docs/reference/totem.md 1.10).
+"""Total order on one ring: the regular token, flow control, retransmission and delivery (docs/protocols/totem.md 1.10).
 
 Every frame gets its sequence number from the token; a frame is delivered as soon as all before it are there.
 The representative of an idle ring holds the token back for `hold` seconds, else it would spin.
@@ -41,7 +41,7 @@ class Ordering(RingState):
     def want_token(self) -> None:
         """Ask the node that holds an idle ring's token to release it, so that this node can send a message.
 
-        See token_hold_cancel in docs/reference/totem.md 1.10.
+        See token_hold_cancel in docs/protocols/totem.md 1.10.
         """
         if self.token_held:
             self.token_held = False
@@ -139,7 +139,7 @@ class Ordering(RingState):
 
         `skip` is used to finish an old ring after a membership change. Missing frames are then skipped, and so are
         frames from nodes that are not in `deliver_memb_list`, the senders whose messages may still be delivered. See
-        docs/reference/totem.md 1.9.
+        docs/protocols/totem.md 1.9.
         """
         while lt(self.high_delivered, end):
             seq = (self.high_delivered + 1) & MASK
@@ -156,7 +156,7 @@ class Ordering(RingState):
             self.upper.deliver(fields[4], data[MCAST_SIZE:])
 
     def _free(self, token_aru: int) -> None:
-        """Free the delivered frames that every ring member has received (docs/reference/totem.md 1.10, step 5)."""
+        """Free the delivered frames that every ring member has received (docs/protocols/totem.md 1.10, step 5)."""
         release = token_aru
         if lt(self.last_aru, release):
             release = self.last_aru
@@ -169,7 +169,7 @@ class Ordering(RingState):
     # ------------------------------------------------------------------ token
 
     def receive_token(self, token: OrfToken) -> None:
-        """Process the regular Totem token, following the steps in docs/reference/totem.md 1.10.
+        """Process the regular Totem token, following the steps in docs/protocols/totem.md 1.10.
 
         The order differs from that description in one respect: duplicate tokens are discarded before delivered frames
         are freed. A retransmitted token carries an all-received-up-to value that not every member has confirmed, so it
@@ -379,7 +379,7 @@ class Ordering(RingState):
     def _account_aru(self, token: OrfToken, last_aru: int) -> bool:
         """Update the token's all-received-up-to (aru) field. Return False if this node left the ring.
 
-        See docs/reference/totem.md 1.10, step 12.
+        See docs/protocols/totem.md 1.10, step 12.
         """
         if lt(self.aru, token.aru) or token.aru_addr in (self.me, 0):
             token.aru = self.aru

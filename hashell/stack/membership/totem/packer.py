@@ -1,4 +1,4 @@
-"""totempg: packing messages into frames, fragmentation, reassembly and groups (docs/reference/totem.md 2).
+"""totempg: packing messages into frames, fragmentation, reassembly and groups (docs/protocols/totem.md 2).
 
 From the regular configuration until synchronisation is complete, a second set of queues and assembly buffers is used,
 so that the services can synchronise while client messages wait, possibly half sent.
@@ -48,7 +48,7 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 def decode_frame(payload: bytes) -> Frame | None:
-    """Decode a totempg packet, or return None if its lengths are inconsistent (docs/reference/totem.md 2.1)."""
+    """Decode a totempg packet, or return None if its lengths are inconsistent (docs/protocols/totem.md 2.1)."""
     if len(payload) < HEAD.size:
         return None
     version, kind, fragmented, continuation, count = HEAD.unpack_from(payload)

@@ -1,7 +1,7 @@
-"""Encoding and decoding of Totem single ring protocol packets (docs/reference/totem.md 1.1 and 1.2).
+"""Encoding and decoding of Totem single ring protocol packets (docs/protocols/totem.md 1.1 and 1.2).
 
 All integers are little-endian. A packet of the opposite byte order is refused, because services cannot synchronise
-across byte orders anyway (docs/reference/totem.md 5.1). Control messages tolerate trailing bytes.
+across byte orders anyway (docs/protocols/totem.md 5.1). Control messages tolerate trailing bytes.
 """
 
 from __future__ import annotations
@@ -249,7 +249,7 @@ Packet = OrfToken | Mcast | MergeDetect | Join | CommitToken | HoldCancel
 def packet_type(data: bytes) -> int:
     """Validate a datagram's Totem header and return its packet type. Raises PacketError.
 
-    See docs/reference/totem.md 1.1.
+    See docs/protocols/totem.md 1.1.
     """
     if len(data) < HEADER.size:
         raise PacketError("short", f"a Totem message of {len(data)} bytes is too short")
@@ -272,7 +272,7 @@ def read_sender(data: bytes) -> int:
 
 
 def guess_sender(data: bytes) -> str:
-    """Guess which software sent a packet with a wrong magic number (docs/reference/totem.md 1.1)."""
+    """Guess which software sent a packet with a wrong magic number (docs/protocols/totem.md 1.1)."""
     magic = data[0] | data[1] << 8
     if magic == 0xFFFF:
         return "Corosync 2.2"

@@ -1,6 +1,6 @@
 """The transition to a new ring: the commit token, recovery of old messages, and installation.
 
-See docs/reference/totem.md 1.8, 1.9.
+See docs/protocols/totem.md 1.8, 1.9.
 
 The commit token makes two rotations: the first collects each member's state in its old ring, and the second distributes
 it. Members of the same old ring then exchange, encapsulated, the old messages that some of them lack. They install the

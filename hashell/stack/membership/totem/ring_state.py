@@ -1,6 +1,6 @@
 """The state variables and timers of the Totem single ring protocol, with helpers shared by all states.
 
-See docs/reference/totem.md 1.3 to 1.6.
+See docs/protocols/totem.md 1.3 to 1.6.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ GATHER_REASONS = {
 
 
 def lt(a: int, b: int) -> bool:
-    """Return whether sequence number `a` precedes `b`, allowing for wraparound (docs/reference/totem.md 1.4)."""
+    """Return whether sequence number `a` precedes `b`, allowing for wraparound (docs/protocols/totem.md 1.4)."""
     if a > 0x80000000 or b > 0x80000000:
         return ((a - 0x10000) & MASK) < ((b - 0x10000) & MASK)
     return a < b
@@ -140,7 +140,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
 
 
 class RingState:
-    """Totem's state variables (docs/reference/totem.md 1.5), with shared helpers for sending and timers."""
+    """Totem's state variables (docs/protocols/totem.md 1.5), with shared helpers for sending and timers."""
 
     def __init__(self, config: TotemConfig, upper: UpperLayer, ring_seq: int, out: list[Effect]) -> None:
         self.config = config

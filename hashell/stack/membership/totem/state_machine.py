@@ -1,6 +1,6 @@
 """The totem single ring protocol: membership by consensus, and the inputs of the whole state machine.
 
-Theory of operation (docs/reference/totem.md 1). A node that lost the token, or hears of a foreign ring, gathers: it
+Theory of operation (docs/protocols/totem.md 1). A node that lost the token, or hears of a foreign ring, gathers: it
 multicasts the nodes it sees (`proc_list`) and those it considers failed (`failed_list`) until all agree. The
 lowest of them then sends a commit token round (COMMIT), old messages are recovered (RECOVERY) and the ring is
 installed (OPERATIONAL). Any failure on the way leads back to GATHER.
@@ -292,7 +292,7 @@ class Totem(Recovery):
     def _detect_pause(self, now: float) -> bool:
         """Return whether this process was paused, and if so discard the packets that queued up meanwhile.
 
-        See docs/reference/totem.md 1.6.
+        See docs/protocols/totem.md 1.6.
         """
         late = now - self.pause_stamp
         if late <= self.config.token / 2:
@@ -313,7 +313,7 @@ class Totem(Recovery):
 
         Unlike in Corosync, a join without new information does not restart gathering. Otherwise three nodes that
         permanently disagree on the failed list would answer each other's joins forever, restarting the consensus timer
-        that should end the dispute. See docs/reference/totem.md 1.7.
+        that should end the dispute. See docs/protocols/totem.md 1.7.
         """
         self._note_leave(join)
         sender = join.system_from

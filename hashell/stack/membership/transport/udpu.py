@@ -1,4 +1,4 @@
-"""The udpu transport: Totem packets sent by unicast UDP to each configured node (docs/reference/totem.md 3).
+"""The udpu transport: Totem packets sent by unicast UDP to each configured node (docs/protocols/totem.md 3).
 
 One socket, bound to the ring address, sends and receives everything. Packets for the local node go through the event
 loop instead of the network. Its own data frames are not looped back, because Totem has already stored them.

@@ -1,4 +1,4 @@
-"""Quorum calculation and validation of the quorum settings (docs/reference/totem.md 5.6)."""
+"""Quorum calculation and validation of the quorum settings (docs/protocols/totem.md 5.6)."""
 
 from __future__ import annotations
 

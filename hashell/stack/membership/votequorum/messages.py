@@ -1,4 +1,4 @@
-"""Votequorum's messages on the ring (docs/reference/totem.md 5.5)."""
+"""Votequorum's messages on the ring (docs/protocols/totem.md 5.5)."""
 
 from __future__ import annotations
 

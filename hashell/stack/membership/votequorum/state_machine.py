@@ -1,4 +1,4 @@
-"""The votequorum service, which decides whether a partition is quorate (docs/reference/totem.md 5.5 and 5.6).
+"""The votequorum service, which decides whether a partition is quorate (docs/protocols/totem.md 5.5 and 5.6).
 
 Every node announces its votes and expected votes in nodeinfo messages, so all nodes compute the same result from the
 same table. Supported options: two_node, wait_for_all, auto_tie_breaker, last_man_standing, expected_votes_tracking,

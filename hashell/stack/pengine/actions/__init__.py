@@ -1,6 +1,6 @@
 """The scheduler stage that creates actions: probes, operations, notifications, fencing and shutdown.
 
-See docs/reference/scheduler-actions.md 10 and 13 to 15.
+See docs/protocols/scheduler-actions.md 10 and 13 to 15.
 """
 
 from __future__ import annotations

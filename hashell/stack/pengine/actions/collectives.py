@@ -1,6 +1,6 @@
 """Actions of groups, clones and bundles: the members' actions, then the parent's pseudo-actions.
 
-See docs/reference/scheduler-actions.md 10.9.
+See docs/protocols/scheduler-actions.md 10.9.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Scheduling of node fencing and shutdown, and the ordering of resource actions around them.
 
-See docs/reference/scheduler-actions.md 13.
+See docs/protocols/scheduler-actions.md 13.
 """
 
 from __future__ import annotations

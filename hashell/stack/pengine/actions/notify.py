@@ -1,4 +1,4 @@
-"""Clone notifications before and after start, stop, promote and demote (docs/reference/scheduler-actions.md 15)."""
+"""Clone notifications before and after start, stop, promote and demote (docs/protocols/scheduler-actions.md 15)."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ def _build_notification(
 ) -> Notification:
     """Create the pseudo-actions for the notifications before and after a clone operation.
 
-    See docs/reference/scheduler-actions.md 15.1.
+    See docs/protocols/scheduler-actions.md 15.1.
     """
     note = Notification(task)
     if action is not None:
@@ -112,7 +112,7 @@ def _build_notification(
 def create_notifications(ws: WorkingSet, clone: Resource) -> None:
     """Create the notify operations of all clone instances, once their other actions are final.
 
-    See docs/reference/scheduler-actions.md 15.2.
+    See docs/protocols/scheduler-actions.md 15.2.
     """
     if not clone.notify:
         return
@@ -298,7 +298,7 @@ def _hold_monitors(rsc: Resource, done: Action) -> None:
 def notify_after_fencing(ws: WorkingSet, rsc: Resource, stop: Action, fencing: Action) -> None:
     """Schedule post-stop notifications to the peers of a clone instance whose node is fenced.
 
-    See docs/reference/scheduler-actions.md 15.4.
+    See docs/protocols/scheduler-actions.md 15.4.
     """
     note = _build_notification(ws, rsc, "stop", None, fencing)
     top = rsc.top()

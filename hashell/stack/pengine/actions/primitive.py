@@ -1,6 +1,6 @@
 """The actions that take a primitive from its current role and node to its next ones.
 
-See docs/reference/scheduler-actions.md 10.4, 10.5.
+See docs/protocols/scheduler-actions.md 10.4, 10.5.
 """
 
 from __future__ import annotations
@@ -227,7 +227,7 @@ def _demote(ws: WorkingSet, rsc: Resource, optional: bool) -> None:
             rsc_op(ws, rsc, "demote", node, optional)
 
 
-# Live migration of a primitive (docs/reference/scheduler-actions.md 10.5).
+# Live migration of a primitive (docs/protocols/scheduler-actions.md 10.5).
 
 
 def can_migrate(rsc: Resource, current: Node | None) -> bool:

@@ -1,4 +1,4 @@
-"""Probes: one-time monitors that detect where resources are active (docs/reference/scheduler-actions.md 10.10)."""
+"""Probes: one-time monitors that detect where resources are active (docs/protocols/scheduler-actions.md 10.10)."""
 
 from __future__ import annotations
 

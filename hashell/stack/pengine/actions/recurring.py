@@ -1,4 +1,4 @@
-"""Recurring operations of a primitive (docs/reference/scheduler-actions.md 10.8)."""
+"""Recurring operations of a primitive (docs/protocols/scheduler-actions.md 10.8)."""
 
 from __future__ import annotations
 

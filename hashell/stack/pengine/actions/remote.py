@@ -1,6 +1,6 @@
 """Ordering and routing of actions on remote and guest nodes relative to their connection resource.
 
-See docs/reference/scheduler-actions.md 14.
+See docs/protocols/scheduler-actions.md 14.
 """
 
 from __future__ import annotations

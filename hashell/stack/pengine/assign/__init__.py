@@ -1,6 +1,6 @@
 """The scheduler stage that assigns resources to nodes by score, colocation and capacity.
 
-See docs/reference/scheduler-actions.md 4 to 8.
+See docs/protocols/scheduler-actions.md 4 to 8.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The effect of a colocation on its dependent's node scores and promotion priority.
 
-See docs/reference/scheduler-actions.md 4.6 to 4.9.
+See docs/protocols/scheduler-actions.md 4.6 to 4.9.
 """
 
 from __future__ import annotations
@@ -279,7 +279,7 @@ def _assigned_entry(rsc: Resource) -> ScoredNode | None:
 def _score_by_primary_role(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
     """Adjust an unassigned resource's node scores for its colocation with one role of a promotable clone.
 
-    See docs/reference/scheduler-actions.md 8.5.
+    See docs/protocols/scheduler-actions.md 8.5.
     """
     found: list[ScoredNode] = []
     for instance in clone.children:
@@ -302,7 +302,7 @@ def _score_by_primary_role(dependent: Resource, clone: Resource, coloc: Colocati
 def _adjust_promotion_priority(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation) -> int:
     """Adjust an instance's promotion priority for its colocation with one role of another clone.
 
-    Return the adjustment. See docs/reference/scheduler-actions.md 8.5.
+    Return the adjustment. See docs/protocols/scheduler-actions.md 8.5.
     """
     if has_primary_nearby(ws, dependent, clone, coloc):
         dependent.priority = add_scores(dependent.priority, coloc.score)

@@ -1,6 +1,6 @@
 """Lookup of a resource's colocations, including those inherited from its group, clone or bundle.
 
-See docs/reference/scheduler-actions.md 4.2, 4.3.
+See docs/protocols/scheduler-actions.md 4.2, 4.3.
 """
 
 from __future__ import annotations
@@ -112,7 +112,7 @@ def _bundle_colocations_apply(bundle: Resource, orig: Resource) -> bool:
 def has_influence(coloc: Colocation, primary: Resource | None = None) -> bool:
     """Return whether a colocation lets the dependent's node preferences affect the primary's placement.
 
-    See docs/reference/scheduler-actions.md 4.5.
+    See docs/protocols/scheduler-actions.md 4.5.
     """
     rsc = primary or coloc.primary
     if coloc.dependent.remote_nesting_allowed and not rsc.failed and len(rsc.active_nodes) == 1:

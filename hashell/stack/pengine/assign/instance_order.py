@@ -1,6 +1,6 @@
 """The order in which clone instances and bundle containers are assigned to nodes.
 
-See docs/reference/scheduler-actions.md 7.4.
+See docs/protocols/scheduler-actions.md 7.4.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def parent_entry(instance: Resource, node: Node) -> ScoredNode | None:
 def sort_instances(ws: WorkingSet, instances: list[Resource]) -> None:
     """Sort clone instances in place into the order in which they are assigned to nodes.
 
-    See docs/reference/scheduler-actions.md 7.4.
+    See docs/protocols/scheduler-actions.md 7.4.
     """
     instances[:] = merge_sort(instances, instance_comparison(ws))
     ws.assignment_version += 1

@@ -1,4 +1,4 @@
-"""Matching of instances between clones or bundles (docs/reference/scheduler-actions.md 7.6)."""
+"""Matching of instances between clones or bundles (docs/protocols/scheduler-actions.md 7.6)."""
 
 from __future__ import annotations
 

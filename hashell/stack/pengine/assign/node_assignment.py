@@ -1,6 +1,6 @@
 """Recording and undoing a resource's node assignment, including the node's load and utilization.
 
-See docs/reference/scheduler-actions.md 6.8.
+See docs/protocols/scheduler-actions.md 6.8.
 """
 
 from __future__ import annotations

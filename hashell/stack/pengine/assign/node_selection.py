@@ -3,7 +3,7 @@
 The functions share one module because they are mutually recursive: a resource is assigned after its colocation
 primaries, a parent assigns its children, and a child may assign its parent first.
 
-See docs/reference/scheduler-actions.md 6.5 to 6.7 and 7.1 to 7.3.
+See docs/protocols/scheduler-actions.md 6.5 to 6.7 and 7.1 to 7.3.
 """
 
 from __future__ import annotations
@@ -124,7 +124,7 @@ def _apply_this_with(ws: WorkingSet, rsc: Resource, coloc: Colocation) -> None:
 def _apply_with_this(ws: WorkingSet, primary: Resource, coloc: Colocation) -> None:
     """Merge a colocated dependent's node preferences into those of the primary resource being assigned.
 
-    See the end of docs/reference/scheduler-actions.md 4.10.
+    See the end of docs/protocols/scheduler-actions.md 4.10.
     """
     if not has_influence(coloc):
         return
@@ -136,7 +136,7 @@ def _apply_with_this(ws: WorkingSet, primary: Resource, coloc: Colocation) -> No
 
 
 def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail: bool) -> None:
-    """Assign the resource to its best allowed node (docs/reference/scheduler-actions.md 6.6)."""
+    """Assign the resource to its best allowed node (docs/protocols/scheduler-actions.md 6.6)."""
     most_free = limit_by_utilization(ws, rsc)
     prefer = prefer or most_free
     if not rsc.unassigned:
@@ -171,7 +171,7 @@ def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> 
 
 
 def _assign_group(ws: WorkingSet, group: Resource, prefer: Node | None, stop_if_fail: bool) -> ScoredNode | None:
-    """Assign a group's members to nodes, first to last (docs/reference/scheduler-actions.md 6.7)."""
+    """Assign a group's members to nodes, first to last (docs/protocols/scheduler-actions.md 6.7)."""
     if not group.unassigned:
         return group.assigned_node
     if group.assigning:

@@ -1,4 +1,4 @@
-"""Selection of the clone instances to promote (docs/reference/scheduler-actions.md 8)."""
+"""Selection of the clone instances to promote (docs/protocols/scheduler-actions.md 8)."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 def add_promotion_scores(ws: WorkingSet, clone: Resource) -> None:
     """Add positive promotion scores to the node scores of a clone's instances, once per clone.
 
-    See docs/reference/scheduler-actions.md 8.1.
+    See docs/protocols/scheduler-actions.md 8.1.
     """
     if clone.clone.added_promotion_scores:
         return
@@ -102,7 +102,7 @@ def _score_applies(rsc: Resource, node: Node) -> bool:
 def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
     """Sort a clone's instances by promotion priority and choose the best ones for promotion.
 
-    See docs/reference/scheduler-actions.md 8.2 to 8.4.
+    See docs/protocols/scheduler-actions.md 8.2 to 8.4.
     """
     for entry in clone.allowed_nodes.values():
         entry.count = 0

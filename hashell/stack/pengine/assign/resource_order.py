@@ -1,6 +1,6 @@
 """The order in which resources are assigned under a utilization-based placement strategy.
 
-See docs/reference/scheduler-actions.md 6.2.
+See docs/protocols/scheduler-actions.md 6.2.
 """
 
 from __future__ import annotations

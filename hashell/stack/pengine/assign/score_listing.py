@@ -1,4 +1,4 @@
-"""Score and utilization output in crm_simulate's format (docs/reference/scheduler-actions.md 6.9)."""
+"""Score and utilization output in crm_simulate's format (docs/protocols/scheduler-actions.md 6.9)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Propagation of node preferences between colocated resources (docs/reference/scheduler-actions.md 4.10)."""
+"""Propagation of node preferences between colocated resources (docs/protocols/scheduler-actions.md 4.10)."""
 
 from __future__ import annotations
 

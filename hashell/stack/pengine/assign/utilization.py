@@ -1,4 +1,4 @@
-"""Placement limits from node capacity and resource utilization (docs/reference/scheduler-actions.md 6.4)."""
+"""Placement limits from node capacity and resource utilization (docs/protocols/scheduler-actions.md 6.4)."""
 
 from __future__ import annotations
 

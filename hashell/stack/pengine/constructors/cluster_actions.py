@@ -1,6 +1,6 @@
 """Actions that belong to no resource, such as fencing. Only one exists per key.
 
-See docs/reference/scheduler-actions.md 10.1.
+See docs/protocols/scheduler-actions.md 10.1.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Creation of colocations, kept in sorted lists on both resources (docs/reference/scheduler-actions.md 4.1)."""
+"""Creation of colocations, kept in sorted lists on both resources (docs/protocols/scheduler-actions.md 4.1)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Creation of fencing and unfencing actions, and the check whether a node can be fenced.
 
-See docs/reference/scheduler-model.md 10.6, 10.7.
+See docs/protocols/scheduler-model.md 10.6, 10.7.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) 
 
     A guest node can be fenced if each of its hosts is online or can be fenced. `within` lists the guest nodes that this
     recursive check has already visited. A guest node that turns out to be its own host cannot be fenced. See
-    docs/reference/scheduler-model.md 10.6.
+    docs/protocols/scheduler-model.md 10.6.
     """
     if node is not None and node.is_guest():
         if node in within:
@@ -146,7 +146,7 @@ def _priority_delay(ws: WorkingSet, node: Node) -> int:
     """Return the `priority-fencing-delay` for fencing this node, in seconds.
 
     Only fencing of a highest-priority node is delayed, so that it wins the fencing race in a split cluster. See
-    docs/reference/scheduler-model.md 10.7.
+    docs/protocols/scheduler-model.md 10.7.
     """
     if node.is_pacemaker_remote() or node.online:
         return 0

@@ -1,4 +1,4 @@
-"""Orderings between operations, and relations between actions (docs/reference/scheduler-actions.md 11.5, 11.6)."""
+"""Orderings between operations, and relations between actions (docs/protocols/scheduler-actions.md 11.5, 11.6)."""
 
 from __future__ import annotations
 

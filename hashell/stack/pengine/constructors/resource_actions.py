@@ -1,4 +1,4 @@
-"""Creation and lookup of resource actions (docs/reference/scheduler-actions.md 10.1, 10.3, 10.7)."""
+"""Creation and lookup of resource actions (docs/protocols/scheduler-actions.md 10.1, 10.3, 10.7)."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def _create(ws: WorkingSet, rsc: Resource, key: str, task: str, node: Node | Non
 def _update_runnable(ws: WorkingSet, rsc: Resource, action: Action) -> None:
     """Update whether an action is runnable, from its node's state and quorum.
 
-    See docs/reference/scheduler-actions.md 10.3.
+    See docs/protocols/scheduler-actions.md 10.3.
     """
     if action.flags & Act.PSEUDO:
         return

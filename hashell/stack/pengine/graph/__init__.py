@@ -1,1 +1,1 @@
-"""Output of the transition graph as XML and Graphviz DOT (docs/reference/scheduler-actions.md 16, 18.4)."""
+"""Output of the transition graph as XML and Graphviz DOT (docs/protocols/scheduler-actions.md 16, 18.4)."""

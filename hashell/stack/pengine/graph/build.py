@@ -1,6 +1,6 @@
 """Construction of the transition graph: selecting its actions and emitting them as XML synapses.
 
-See docs/reference/scheduler-actions.md 16.
+See docs/protocols/scheduler-actions.md 16.
 """
 
 from __future__ import annotations

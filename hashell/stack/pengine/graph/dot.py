@@ -1,4 +1,4 @@
-"""The transition graph in Graphviz DOT format (docs/reference/scheduler-actions.md 18.4)."""
+"""The transition graph in Graphviz DOT format (docs/protocols/scheduler-actions.md 18.4)."""
 
 from __future__ import annotations
 

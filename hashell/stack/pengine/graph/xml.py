@@ -1,4 +1,4 @@
-"""XML serialization of transition graph actions (docs/reference/scheduler-actions.md 16.4)."""
+"""XML serialization of transition graph actions (docs/protocols/scheduler-actions.md 16.4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Digests of the parameters that an operation is run with (docs/reference/scheduler-model.md 16)."""
+"""Digests of the parameters that an operation is run with (docs/protocols/scheduler-model.md 16)."""
 
 from __future__ import annotations
 

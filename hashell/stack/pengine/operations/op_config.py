@@ -1,6 +1,6 @@
 """Operation configuration: the matching `<op>`, its meta attributes, on-fail and needs.
 
-See docs/reference/scheduler-model.md 9.
+See docs/protocols/scheduler-model.md 9.
 """
 
 from __future__ import annotations

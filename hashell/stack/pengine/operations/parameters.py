@@ -1,4 +1,4 @@
-"""Evaluation of resource parameters against rules and node attributes (docs/reference/scheduler-model.md 8.2)."""
+"""Evaluation of resource parameters against rules and node attributes (docs/protocols/scheduler-model.md 8.2)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
 """The scheduler stage that orders actions and propagates their required and runnable flags.
 
-See docs/reference/scheduler-actions.md 11, 12.
+See docs/protocols/scheduler-actions.md 11, 12.
 """

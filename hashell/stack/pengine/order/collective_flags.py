@@ -1,4 +1,4 @@
-"""Flags of group, clone and bundle actions, derived from their members (docs/reference/scheduler-actions.md 12.2)."""
+"""Flags of group, clone and bundle actions, derived from their members (docs/protocols/scheduler-actions.md 12.2)."""
 
 from __future__ import annotations
 

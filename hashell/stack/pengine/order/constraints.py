@@ -1,4 +1,4 @@
-"""Conversion of ordering constraints to relations between actions (docs/reference/scheduler-actions.md 11.6)."""
+"""Conversion of ordering constraints to relations between actions (docs/protocols/scheduler-actions.md 11.6)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Selection of the actions and action inputs that appear in the transition graph.
 
-See docs/reference/scheduler-actions.md 16.2, 16.3.
+See docs/protocols/scheduler-actions.md 16.2, 16.3.
 """
 
 from __future__ import annotations

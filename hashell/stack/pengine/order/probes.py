@@ -1,4 +1,4 @@
-"""Ordering of probes before the actions that their results may affect (docs/reference/scheduler-actions.md 11.7)."""
+"""Ordering of probes before the actions that their results may affect (docs/protocols/scheduler-actions.md 11.7)."""
 
 from __future__ import annotations
 

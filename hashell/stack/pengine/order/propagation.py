@@ -1,7 +1,7 @@
 """Propagation of required and runnable flags along action relations, until nothing changes.
 
 The functions share one module because they are mutually recursive: changing an action updates later actions, member
-actions and colocated resources. See docs/reference/scheduler-actions.md 4.11 and 12.
+actions and colocated resources. See docs/protocols/scheduler-actions.md 4.11 and 12.
 """
 
 from __future__ import annotations
@@ -169,7 +169,7 @@ def completion_for_ordering(action: Action) -> Action:
 def _apply(ws: WorkingSet, first: Action, then: Action, first_flags: int, then_flags: int, relation: Relation) -> int:
     """Update the flags of two ordered actions, and return a bit mask of those that changed (FIRST, THEN).
 
-    See docs/reference/scheduler-actions.md 12.3.
+    See docs/protocols/scheduler-actions.md 12.3.
     """
     node = then.node
     if relation.flags & Rel.FIRST_IMPLIES_SAME_NODE_THEN:
@@ -258,7 +258,7 @@ def _update_variant(
     """Update the flags, such as runnable, of two actions that are ordered `first` before `then`.
 
     `kind` is the ordering flag to apply. If `rsc` is a group, clone or bundle, the actions of its members are updated
-    too. Return a bit mask of the actions that changed (FIRST, THEN). See docs/reference/scheduler-actions.md 12.4.
+    too. Return a bit mask of the actions that changed (FIRST, THEN). See docs/protocols/scheduler-actions.md 12.4.
     """
     if rsc.variant in _COLLECTIVE and _can_interleave(first, then):
         return _update_interleaved(ws, first, then, node, kind)
@@ -347,7 +347,7 @@ def _instance_action(instance: Resource, task: str, node: Node | None, is_first:
 
 # How an ordering between two actions changes whether they are required, runnable or migratable.
 #
-# See docs/reference/scheduler-actions.md 12.4.
+# See docs/protocols/scheduler-actions.md 12.4.
 
 
 def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags: int, kind: int) -> int:

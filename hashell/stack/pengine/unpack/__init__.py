@@ -1,6 +1,6 @@
 """The scheduler stage that parses the CIB's configuration, status and constraints into the working set.
 
-See docs/reference/scheduler-model.md.
+See docs/protocols/scheduler-model.md.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def effective_now(cib: _Element, now: DateTime) -> DateTime:
 def unpack_cluster(ws: WorkingSet) -> None:
     """Parse the CIB's options, nodes, resources and status into the scheduler's working set.
 
-    See docs/reference/scheduler-model.md 0, step 2.
+    See docs/protocols/scheduler-model.md 0, step 2.
     """
     ws.unpacked = True
     version = ws.cib.get("crm_feature_set")

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 def find_unique_element(root: _Element, tag: str) -> _Element | None:
     """Return the document's only element with this tag, or None if there are none or several.
 
-    See docs/reference/scheduler-model.md 2.6.
+    See docs/protocols/scheduler-model.md 2.6.
     """
     found = list(root.iter(tag))
     return found[0] if len(found) == 1 else None

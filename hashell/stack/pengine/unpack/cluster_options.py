@@ -1,4 +1,4 @@
-"""Parsing of cluster options (docs/reference/scheduler-model.md 4)."""
+"""Parsing of cluster options (docs/protocols/scheduler-model.md 4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Validation of the fencing topology, which only the fencer uses (docs/reference/scheduler-model.md 14.6)."""
+"""Validation of the fencing topology, which only the fencer uses (docs/protocols/scheduler-model.md 14.6)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Upgrade of a CIB from schema 1.x or 2.x to 3.0 (docs/reference/scheduler-model.md 3, second table)."""
+"""Upgrade of a CIB from schema 1.x or 2.x to 3.0 (docs/protocols/scheduler-model.md 3, second table)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Applies placement scores and bans that the scheduler derives itself, rather than from constraints.
 
-An example is the default score in a symmetric cluster. See docs/reference/scheduler-model.md 8.10.
+An example is the default score in a symmetric cluster. See docs/protocols/scheduler-model.md 8.10.
 """
 
 from __future__ import annotations

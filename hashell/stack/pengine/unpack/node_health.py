@@ -1,4 +1,4 @@
-"""Node health: attributes that move resources off a node (docs/reference/scheduler-model.md 13)."""
+"""Node health: attributes that move resources off a node (docs/protocols/scheduler-model.md 13)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Node scores from shutdown locks, location constraints, stickiness, fail counts and exclusive discovery.
 
-See docs/reference/scheduler-model.md 15.
+See docs/protocols/scheduler-model.md 15.
 """
 
 from __future__ import annotations

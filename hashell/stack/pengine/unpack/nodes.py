@@ -1,4 +1,4 @@
-"""Parsing of configured nodes and their attributes (docs/reference/scheduler-model.md 7)."""
+"""Parsing of configured nodes and their attributes (docs/protocols/scheduler-model.md 7)."""
 
 from __future__ import annotations
 

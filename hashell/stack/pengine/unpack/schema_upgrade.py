@@ -1,4 +1,4 @@
-"""Upgrade of a CIB to the newest schema series before unpacking (docs/reference/scheduler-model.md 3).
+"""Upgrade of a CIB to the newest schema series before unpacking (docs/protocols/scheduler-model.md 3).
 
 Only the parts that affect scheduling are rewritten.
 """

@@ -1,6 +1,6 @@
 """Parsing of the CIB status section: which nodes are online or need fencing, and their resource history.
 
-See docs/reference/scheduler-model.md 10.
+See docs/protocols/scheduler-model.md 10.
 """
 
 from __future__ import annotations

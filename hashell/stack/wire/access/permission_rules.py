@@ -53,7 +53,7 @@ class AccessEntry:
     why: str = ""
 
 
-# Cluster subsystem names. Any other sender of an envelope is a client (docs/reference/daemons.md 1.4).
+# Cluster subsystem names. Any other sender of an envelope is a client (docs/protocols/daemons.md 1.4).
 _SUBSYSTEMS = ("", "crmd", "dc", "tengine", "pengine", "lrmd", "attrd", "cib", "stonith-ng", "pacemakerd")  # fmt: skip
 # Read-only fence agent actions.
 _READ_ONLY_ACTIONS = ("monitor", "status", "list", "list-status", "metadata", "validate-all")

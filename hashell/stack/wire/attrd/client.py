@@ -1,4 +1,4 @@
-"""A client for hashell's or Pacemaker's attribute manager (`attrd`; docs/reference/ipc.md 3.4)."""
+"""A client for hashell's or Pacemaker's attribute manager (`attrd`; docs/protocols/ipc.md 3.4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Messages between the attribute manager and its clients (docs/reference/ipc.md 3.4)."""
+"""Messages between the attribute manager and its clients (docs/protocols/ipc.md 3.4)."""
 
 from __future__ import annotations
 

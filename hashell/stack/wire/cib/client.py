@@ -1,4 +1,4 @@
-"""A client of the CIB manager's `cib_rw` and `cib_ro` services (docs/reference/ipc.md 3.2).
+"""A client of the CIB manager's `cib_rw` and `cib_ro` services (docs/protocols/ipc.md 3.2).
 
 The client can keep a local copy of the CIB up to date by applying the patchsets that the manager sends.
 """

@@ -1,4 +1,4 @@
-"""CIB subscriptions without operation history, a hashell extension (docs/reference/ipc.md 3.2). No I/O.
+"""CIB subscriptions without operation history, a hashell extension (docs/protocols/ipc.md 3.2). No I/O.
 
 Nearly all CIB changes record resource operations, which the fencer and the alert dispatchers do not read. The CIB
 manager omits those notifications on request. The next one says where the gap began, so that a subscriber can still

@@ -1,6 +1,6 @@
 """The CIB manager's messages: client commands, replies, notifications and peer messages.
 
-See docs/reference/ipc.md 3.2 and docs/reference/daemons.md 2.3, 2.6, 2.7.
+See docs/protocols/ipc.md 3.2 and docs/protocols/daemons.md 2.3, 2.6, 2.7.
 """
 
 from __future__ import annotations

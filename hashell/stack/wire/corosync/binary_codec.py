@@ -1,6 +1,6 @@
 """A declarative binary codec for the messages of Corosync's services.
 
-Offsets and sizes follow docs/reference/ipc.md 4. Padding is written as zeros and ignored on reading, because Corosync
+Offsets and sizes follow docs/protocols/ipc.md 4. Padding is written as zeros and ignored on reading, because Corosync
 leaves garbage there. Integers are native little-endian.
 """
 
@@ -203,7 +203,7 @@ class Message:
 
     A message consists of fixed-size fields, padding to a multiple of eight bytes, and any variable-length data. If a
     subclass sets PACKED, the data directly follows the last field instead of the padding. The total length is the same
-    in both layouts (docs/reference/ipc.md 4.1).
+    in both layouts (docs/protocols/ipc.md 4.1).
     """
 
     ID: ClassVar[int]
@@ -335,7 +335,7 @@ def message_id(data: bytes) -> int:
 def plain_response(ident: int, error: int = CsError.OK) -> bytes:
     """Encode a Corosync IPC response that has only a header, with the message id `ident` and an error code.
 
-    Use id 0 to reply to a request that the service has no handler for (docs/reference/ipc.md 4.1).
+    Use id 0 to reply to a request that the service has no handler for (docs/protocols/ipc.md 4.1).
     """
     return struct.pack("=i4xi4xi4x", ident, _RESPONSE_HEADER, error)
 

@@ -1,4 +1,4 @@
-"""The IPC messages of Corosync's cfg service (docs/reference/ipc.md 4.6)."""
+"""The IPC messages of Corosync's cfg service (docs/protocols/ipc.md 4.6)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The typed values and IPC messages of Corosync's cmap service (docs/reference/ipc.md 4.2)."""
+"""The typed values and IPC messages of Corosync's cmap service (docs/protocols/ipc.md 4.2)."""
 
 from __future__ import annotations
 

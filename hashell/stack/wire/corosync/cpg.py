@@ -1,4 +1,4 @@
-"""The IPC messages of Corosync's CPG service (docs/reference/ipc.md 4.3)."""
+"""The IPC messages of Corosync's CPG service (docs/protocols/ipc.md 4.3)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Asyncio clients for the Corosync services, whether hashell or Corosync serves them (docs/reference/ipc.md 4)."""
+"""Asyncio clients for the Corosync services, whether hashell or Corosync serves them (docs/protocols/ipc.md 4)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The IPC messages of Corosync's quorum service (docs/reference/ipc.md 4.4)."""
+"""The IPC messages of Corosync's quorum service (docs/protocols/ipc.md 4.4)."""
 
 from __future__ import annotations
 

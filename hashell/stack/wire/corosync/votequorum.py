@@ -1,4 +1,4 @@
-"""The IPC messages of Corosync's votequorum service (docs/reference/ipc.md 4.5).
+"""The IPC messages of Corosync's votequorum service (docs/protocols/ipc.md 4.5).
 
 TrackStart uses the TRACK_* flags of the quorum service.
 """

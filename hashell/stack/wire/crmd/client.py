@@ -1,4 +1,4 @@
-"""Client of the controller (`crmd`, docs/reference/ipc.md 3.3), as the shell and the monitor use it."""
+"""Client of the controller (`crmd`, docs/protocols/ipc.md 3.3), as the shell and the monitor use it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A libqb IPC client on asyncio for servers of both kinds, SOCKET and SHM (docs/reference/ipc.md 1.3 to 1.6, 1.8)."""
+"""A libqb IPC client on asyncio for servers of both kinds, SOCKET and SHM (docs/protocols/ipc.md 1.3 to 1.6, 1.8)."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ class IpcClient:
     the requested buffer size in bytes.
 
     The client pauses its requests while the server's flow control level is between 1 and `flow_control_max`
-    (docs/reference/ipc.md 1.4). Unsent messages are queued in order.
+    (docs/protocols/ipc.md 1.4). Unsent messages are queued in order.
 
     `wish` is the preferred transport, which only a hashell server takes into account. With SOCKET, a response wakes the
     event loop. With SHM, the client has to poll for it.

@@ -1,6 +1,6 @@
 """The shared-memory ring buffer of libqb IPC, client end: chunks, semaphore and flow control.
 
-See docs/reference/ipc.md 1.5.
+See docs/protocols/ipc.md 1.5.
 """
 
 from __future__ import annotations

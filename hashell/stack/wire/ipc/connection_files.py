@@ -1,6 +1,6 @@
 """The directories and files of IPC connections: their location, permissions and cleanup.
 
-See docs/reference/ipc.md 1.1, 1.3.
+See docs/protocols/ipc.md 1.1, 1.3.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The libqb IPC wire: headers, handshake messages and abstract socket addresses (pure).
 
-Layouts and numbers are those of docs/reference/ipc.md 1.1 to 1.5. Sizes are in bytes, integers native little endian.
+Layouts and numbers are those of docs/protocols/ipc.md 1.1 to 1.5. Sizes are in bytes, integers native little endian.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class Handshake:
 def abstract_address(name: str) -> bytes:
     """Return the abstract socket address for a name, padded to full length as libqb does.
 
-    The padding is part of the address (docs/reference/ipc.md 1.1). Raises ValueError if the name exceeds 107 bytes.
+    The padding is part of the address (docs/protocols/ipc.md 1.1). Raises ValueError if the name exceeds 107 bytes.
     """
     raw = name.encode()
     if len(raw) > _SUN_PATH - 1:
@@ -78,7 +78,7 @@ def abstract_address(name: str) -> bytes:
 def encode_connect_request(max_message: int, wish: int | None = SOCKET) -> bytes:
     """Encode a client's libqb connection request, including its preferred connection type.
 
-    See docs/reference/ipc.md 1.3, step 1.
+    See docs/protocols/ipc.md 1.3, step 1.
     """
     request = CONNECT_REQUEST.pack(AUTHENTICATE, CONNECT_REQUEST.size, max_message)
     return request if wish is None else request[:_PADDING] + (_WISH | wish).to_bytes(4, sys.byteorder)
@@ -96,7 +96,7 @@ def decode_connect_request(data: bytes) -> tuple[int, int | None]:
 
 
 def encode_handshake(answer: Handshake) -> bytes:
-    """Encode the server's 12328-byte reply to a connection request (docs/reference/ipc.md 1.3, step 4)."""
+    """Encode the server's 12328-byte reply to a connection request (docs/protocols/ipc.md 1.3, step 4)."""
     return CONNECT_RESPONSE.pack(
         AUTHENTICATE,
         CONNECT_RESPONSE.size,

@@ -1,4 +1,4 @@
-"""An asyncio libqb IPC server for libqb's and hashell's clients (docs/reference/ipc.md 1.3 to 1.5, 1.7)."""
+"""An asyncio libqb IPC server for libqb's and hashell's clients (docs/protocols/ipc.md 1.3 to 1.5, 1.7)."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Connection:
     def set_flow_control(self, value: int) -> None:
         """Set the libqb flow control level: 0 lets the client send, and 1 or 2 asks it to pause its requests.
 
-        See docs/reference/ipc.md 1.4.
+        See docs/protocols/ipc.md 1.4.
         """
         if self._end and not self.closed:
             try:

@@ -1,6 +1,6 @@
 """The server side of QB_IPC_SHM ring buffers, hardened against clients that corrupt the files.
 
-See docs/reference/ipc.md 1.5.
+See docs/protocols/ipc.md 1.5.
 
 The client owns the files and can truncate them, and touching a mapped page beyond the end of a file raises SIGBUS. All
 access therefore goes through file descriptors. Only the semaphore needs an address, and only the kernel dereferences

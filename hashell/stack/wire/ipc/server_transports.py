@@ -1,4 +1,4 @@
-"""The server side of libqb's transports: datagram sockets and shared memory (docs/reference/ipc.md 1.4, 1.5).
+"""The server side of libqb's transports: datagram sockets and shared memory (docs/protocols/ipc.md 1.4, 1.5).
 
 Both have the same interface: `handshake`, the queues `responses` and `events`, `take` for the next request,
 `set_flow_control` and `close`.

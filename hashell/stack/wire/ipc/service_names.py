@@ -1,7 +1,7 @@
 """The names of the local IPC services, the users trusted to serve them, and lookup of a name's current holder.
 
 Any process can bind an abstract socket name first, so a client checks the server's user before sending anything
-(docs/reference/ipc.md 2.6, 2.7 and 3).
+(docs/protocols/ipc.md 2.6, 2.7 and 3).
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Wakes an IPC peer when a message has been written to a shared-memory ring buffer.
 
-One byte per message is sent on the socket that was used for the handshake (docs/reference/ipc.md 1.5).
+One byte per message is sent on the socket that was used for the handshake (docs/protocols/ipc.md 1.5).
 """
 
 from __future__ import annotations

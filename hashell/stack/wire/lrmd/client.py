@@ -1,4 +1,4 @@
-"""Client of the executor (`lrmd`, docs/reference/ipc.md 3.6), as the controller uses it."""
+"""Client of the executor (`lrmd`, docs/protocols/ipc.md 3.6), as the controller uses it."""
 
 from __future__ import annotations
 

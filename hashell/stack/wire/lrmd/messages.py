@@ -1,4 +1,4 @@
-"""The executor's messages as XML, for both ends: requests, replies and events (docs/reference/ipc.md 3.6)."""
+"""The executor's messages as XML, for both ends: requests, replies and events (docs/protocols/ipc.md 3.6)."""
 
 from __future__ import annotations
 

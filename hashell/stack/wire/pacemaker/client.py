@@ -1,4 +1,4 @@
-"""The client end of Pacemaker's IPC on asyncio (docs/reference/ipc.md 2)."""
+"""The client end of Pacemaker's IPC on asyncio (docs/protocols/ipc.md 2)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The `<message>` XML element that wraps Pacemaker's requests and replies with routing information.
 
 It is used by the controller, the scheduler and pacemakerd, and for elections. This module does no I/O. See
-docs/reference/daemons.md 1.4.
+docs/protocols/daemons.md 1.4.
 """
 
 from __future__ import annotations

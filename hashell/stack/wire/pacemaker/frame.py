@@ -1,6 +1,6 @@
 """Encoding and decoding of Pacemaker's IPC messages: the 40-byte header, its flags and bzip2 compression.
 
-This module does no I/O. See docs/reference/ipc.md 2.1 to 2.3.
+This module does no I/O. See docs/protocols/ipc.md 2.1 to 2.3.
 """
 
 from __future__ import annotations

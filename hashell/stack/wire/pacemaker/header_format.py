@@ -1,7 +1,7 @@
 """Detection of which of Pacemaker's two IPC header formats the local daemons use.
 
 The handshake does not reveal the format, and a daemon misreads flags sent in the wrong one. A short request without
-flags means the same in both, so one is sent and the reply's header is examined. See docs/reference/ipc.md 2.1.
+flags means the same in both, so one is sent and the reply's header is examined. See docs/protocols/ipc.md 2.1.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The server end of Pacemaker's IPC on asyncio: clients and their requests (docs/reference/ipc.md 2)."""
+"""The server end of Pacemaker's IPC on asyncio: clients and their requests (docs/protocols/ipc.md 2)."""
 
 from __future__ import annotations
 
@@ -146,14 +146,14 @@ class Client:
     def event(self, element: etree._Element | str, *, notification: bool = False) -> None:
         """Send the client an asynchronous event.
 
-        Set `notification` for a broadcast from the CIB manager (docs/reference/ipc.md 2.2).
+        Set `notification` for a broadcast from the CIB manager (docs/protocols/ipc.md 2.2).
         """
         self._event(element, pcmkframe.SERVER_EVENT | (0 if notification else pcmkframe.SERVER_FREE))
 
     def ack(
         self, request: Request, status: int, *, tag: str = "ack", function: str = "hashell", **attributes: str
     ) -> None:
-        """Respond to a request with an `<ack>` whose status is an exit code (docs/reference/ipc.md 2.4).
+        """Respond to a request with an `<ack>` whose status is an exit code (docs/protocols/ipc.md 2.4).
 
         Keyword arguments become XML attributes, with underscores replaced by hyphens.
         """
@@ -270,7 +270,7 @@ class PacemakerServer:
         self._long = None
 
     def is_privileged(self, uid: int) -> bool:
-        """Return whether `uid` is root, the cluster user or the daemon's own user (docs/reference/ipc.md 2.6)."""
+        """Return whether `uid` is root, the cluster user or the daemon's own user (docs/protocols/ipc.md 2.6)."""
         return uid in (0, os.getuid()) or uid == cluster_ids(self._settings)[0]
 
     def _authorise(self, who: Credentials) -> int:

@@ -1,4 +1,4 @@
-"""Splitting and reassembly of the multipart messages of Pacemaker 3.0.1 and later (docs/reference/ipc.md 2.3)."""
+"""Splitting and reassembly of the multipart messages of Pacemaker 3.0.1 and later (docs/protocols/ipc.md 2.3)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A daemon's link to its peers: CPG group, peer cache and quorum (docs/reference/daemons.md 1)."""
+"""A daemon's link to its peers: CPG group, peer cache and quorum (docs/protocols/daemons.md 1)."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class ClusterLink:
     membership daemon disconnects or this node is evicted from the group. `before_joining()` runs once the local node
     name is known, before the group is joined.
 
-    With `auto_reap`, departed nodes are removed from the list of known peers (docs/reference/daemons.md 1.5). With
+    With `auto_reap`, departed nodes are removed from the list of known peers (docs/protocols/daemons.md 1.5). With
     `peers_follow_quorum`, quorum notifications update that list as well as CPG notifications.
     """
 

@@ -1,6 +1,6 @@
 """Encoding and validation of Pacemaker's CPG messages and their 592-byte header. No I/O.
 
-See docs/reference/daemons.md 1.2.
+See docs/protocols/daemons.md 1.2.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _BZ2_LEVEL = 4
 
 
 class Daemon(IntEnum):
-    """The daemon type of a message's sender or recipient (docs/reference/daemons.md 1.1)."""
+    """The daemon type of a message's sender or recipient (docs/protocols/daemons.md 1.1)."""
 
     UNKNOWN = 0
     ATTRD = 1
@@ -117,7 +117,7 @@ def encode(message: ClusterMessage) -> bytes:
 def decode(data: bytes, cpg_nodeid: int, local_nodeid: int, local_name: str) -> ClusterMessage:
     """Decode and validate a CPG message. Raises Dropped if it is malformed or addressed to another node.
 
-    The checks run in the order of docs/reference/daemons.md 1.2.
+    The checks run in the order of docs/protocols/daemons.md 1.2.
     """
     if len(data) < HEADER_SIZE:
         raise Dropped(f"{len(data)} bytes are shorter than the header")

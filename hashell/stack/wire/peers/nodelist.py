@@ -103,7 +103,7 @@ class NodeList:
 
 
 async def read_nodes(cmap: CmapClient) -> ConfiguredNodes:
-    """Read the nodelist from cmap (docs/reference/ipc.md 1.5). Raises HashellError for a duplicate name."""
+    """Read the nodelist from cmap (docs/protocols/ipc.md 1.5). Raises HashellError for a duplicate name."""
     names: dict[int, str] = {}
     voters: set[int] = set()
     for position in itertools.count():

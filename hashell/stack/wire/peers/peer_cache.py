@@ -4,7 +4,7 @@ A peer's `online` field shows whether it is in the CPG group. Its `state` field 
 The controller takes `state` from the quorum service. A cache with the `auto_reap` option derives both fields from the
 CPG group, and removes each peer that leaves the group.
 
-See docs/reference/daemons.md 1.5.
+See docs/protocols/daemons.md 1.5.
 """
 
 from __future__ import annotations

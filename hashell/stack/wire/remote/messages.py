@@ -1,7 +1,7 @@
 """Pacemaker Remote's additions to the executor's messages: message types and ids, and proxied IPC.
 
 Programs on a remote node reach the cluster's daemons through the node that hosts the connection. Each such IPC
-connection is a session, named by the remote node. See docs/reference/ipc.md 3.6 for the executor's own messages.
+connection is a session, named by the remote node. See docs/protocols/ipc.md 3.6 for the executor's own messages.
 """
 
 from __future__ import annotations

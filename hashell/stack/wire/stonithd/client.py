@@ -1,4 +1,4 @@
-"""The fencer's client (`stonith-ng`, docs/reference/ipc.md 3.5), used by the controller, executor and shell."""
+"""The fencer's client (`stonith-ng`, docs/protocols/ipc.md 3.5), used by the controller, executor and shell."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """The fencer's messages: client commands, replies, notifications and peer messages.
 
-See docs/reference/ipc.md 3.5 and docs/reference/daemons.md 5.3.
+See docs/protocols/ipc.md 3.5 and docs/protocols/daemons.md 5.3.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ _LEFT = " left while it was in charge of it"
 
 
 class State(IntEnum):
-    """The progress of a fencing operation, as in `st_state` (docs/reference/daemons.md 5.3)."""
+    """The progress of a fencing operation, as in `st_state` (docs/protocols/daemons.md 5.3)."""
 
     QUERY = 0
     EXECUTING = 1
@@ -46,7 +46,7 @@ class Outcome:
 
     @property
     def legacy(self) -> int:
-        """The fencing result as a negative errno, for older Pacemaker peers (docs/reference/ipc.md 3.9)."""
+        """The fencing result as a negative errno, for older Pacemaker peers (docs/protocols/ipc.md 3.9)."""
         if self.ok:
             return 0
         return {

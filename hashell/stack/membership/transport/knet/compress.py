@@ -1,4 +1,4 @@
-"""knet's compression models and their wire numbers (docs/reference/totem.md 4.2 and 4.6).
+"""knet's compression models and their wire numbers (docs/protocols/totem.md 4.2 and 4.6).
 
 zlib, lzma and bzip2 are in the standard library; lz4 and zstd need the packages lz4 and zstandard. A receiver
 decompresses every available model, regardless of its own configuration.

@@ -1,4 +1,4 @@
-"""Loading of the knet settings from corosync.conf (docs/reference/totem.md 4.1, 4.4 and 6.2)."""
+"""Loading of the knet settings from corosync.conf (docs/protocols/totem.md 4.1, 4.4 and 6.2)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Encryption and authentication of knet packets, compatible with knet's nss and openssl back ends.
 
 A packet consists of a random IV, the AES-CBC ciphertext with PKCS#7 padding, and an HMAC over both. The AES key is the
-beginning of the key file. The HMAC key is the whole file. See docs/reference/totem.md 4.6.
+beginning of the key file. The HMAC key is the whole file. See docs/protocols/totem.md 4.6.
 
 The cipher and HMAC contexts are reused, because creating them costs several times as much as processing a packet. Even
 an idle ring passes its token fifty times a second.

@@ -1,4 +1,4 @@
-"""The plaintext packet formats of libknet, on-wire version 1 (docs/reference/totem.md 4.2).
+"""The plaintext packet formats of libknet, on-wire version 1 (docs/protocols/totem.md 4.2).
 
 Multi-byte fields are big-endian, except for the size in path MTU packets.
 """

@@ -1,4 +1,4 @@
-"""Path MTU discovery by binary search (docs/reference/totem.md 4.4).
+"""Path MTU discovery by binary search (docs/protocols/totem.md 4.4).
 
 A probe is a packet of the candidate size that must not be fragmented. The kernel immediately rejects one that is too
 large for the local interface; a loss further along the path shows as a missing reply.

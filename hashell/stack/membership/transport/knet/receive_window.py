@@ -1,4 +1,4 @@
-"""Duplicate detection and fragment reassembly for one peer's packets (docs/reference/totem.md 4.5)."""
+"""Duplicate detection and fragment reassembly for one peer's packets (docs/protocols/totem.md 4.5)."""
 
 from __future__ import annotations
 

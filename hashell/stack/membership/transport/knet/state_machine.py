@@ -1,6 +1,6 @@
 """The I/O-free core of the knet transport: link monitoring, link selection, sending and receiving.
 
-See docs/reference/totem.md 4.
+See docs/protocols/totem.md 4.
 
 Every other node is a peer with up to eight links. Pings go over each link all the time; three answers bring a link
 up, and a pong timeout takes it down. Data goes over the best link of a peer (passive), over all of them (active) or

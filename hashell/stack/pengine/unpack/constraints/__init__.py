@@ -1,4 +1,4 @@
-"""Parsing of the CIB constraints section (docs/reference/scheduler-model.md 14)."""
+"""Parsing of the CIB constraints section (docs/protocols/scheduler-model.md 14)."""
 
 from __future__ import annotations
 

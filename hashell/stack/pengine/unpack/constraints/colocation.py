@@ -1,6 +1,6 @@
 """Parsing of colocation constraints (`rsc_colocation`).
 
-See docs/reference/scheduler-model.md 14.3, docs/reference/scheduler-actions.md 4.1, 4.2.
+See docs/protocols/scheduler-model.md 14.3, docs/protocols/scheduler-actions.md 4.1, 4.2.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Implicit constraints that follow from a resource's type, such as the start order of group members.
 
-See docs/reference/scheduler-actions.md 9.
+See docs/protocols/scheduler-actions.md 9.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Parsing of location constraints (`rsc_location`; docs/reference/scheduler-model.md 14.2)."""
+"""Parsing of location constraints (`rsc_location`; docs/protocols/scheduler-model.md 14.2)."""
 
 from __future__ import annotations
 

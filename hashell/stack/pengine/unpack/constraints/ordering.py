@@ -1,6 +1,6 @@
 """Parsing of ordering constraints (`rsc_order`).
 
-See docs/reference/scheduler-model.md 14.4, docs/reference/scheduler-actions.md 11.2 to 11.4.
+See docs/protocols/scheduler-model.md 14.4, docs/protocols/scheduler-actions.md 11.2 to 11.4.
 """
 
 from __future__ import annotations

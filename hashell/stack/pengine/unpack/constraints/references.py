@@ -1,6 +1,6 @@
 """Resolution of the resources, templates, tags and sets that constraints refer to.
 
-See docs/reference/scheduler-model.md 14.1.
+See docs/protocols/scheduler-model.md 14.1.
 """
 
 from __future__ import annotations

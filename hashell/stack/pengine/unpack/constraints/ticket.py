@@ -1,6 +1,6 @@
 """Parsing and enforcement of ticket constraints (`rsc_ticket`).
 
-See docs/reference/scheduler-model.md 14.5, docs/reference/scheduler-actions.md 20.
+See docs/protocols/scheduler-model.md 14.5, docs/protocols/scheduler-actions.md 20.
 """
 
 from __future__ import annotations

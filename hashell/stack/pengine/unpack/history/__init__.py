@@ -1,1 +1,1 @@
-"""Derivation of resource state from the operation history (docs/reference/scheduler-model.md 11, 12)."""
+"""Derivation of resource state from the operation history (docs/protocols/scheduler-model.md 11, 12)."""

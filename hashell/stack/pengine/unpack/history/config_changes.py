@@ -1,6 +1,6 @@
 """Detection of configuration changes since an operation ran, and the resulting cancel, reload or restart.
 
-See docs/reference/scheduler-actions.md 10.6.
+See docs/protocols/scheduler-actions.md 10.6.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Parsing and chronological sorting of `lrm_rsc_op` history entries (docs/reference/scheduler-model.md 11.3, 12.1)."""
+"""Parsing and chronological sorting of `lrm_rsc_op` history entries (docs/protocols/scheduler-model.md 11.3, 12.1)."""
 
 from __future__ import annotations
 
@@ -132,7 +132,7 @@ def sorted_entries(lrm_resource: _Element) -> list[Entry]:
 def active_range(entries: list[Entry]) -> tuple[int, int]:
     """Return the indexes of the last start and last stop in a resource's operation history, -1 if absent.
 
-    An entry that implies a start counts as one. See docs/reference/scheduler-model.md 11.7.
+    An entry that implies a start counts as one. See docs/protocols/scheduler-model.md 11.7.
     """
     start = stop = monitor = promote = -1
     for index, entry in enumerate(entries):

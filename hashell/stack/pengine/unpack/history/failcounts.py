@@ -1,4 +1,4 @@
-"""Fail counts of a resource on a node, from node attributes (docs/reference/scheduler-model.md 12.7)."""
+"""Fail counts of a resource on a node, from node attributes (docs/protocols/scheduler-model.md 12.7)."""
 
 from __future__ import annotations
 

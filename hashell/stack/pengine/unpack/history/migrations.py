@@ -1,4 +1,4 @@
-"""Derivation of a resource's location from its live migration history (docs/reference/scheduler-model.md 12.9)."""
+"""Derivation of a resource's location from its live migration history (docs/protocols/scheduler-model.md 12.9)."""
 
 from __future__ import annotations
 

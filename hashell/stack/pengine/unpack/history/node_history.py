@@ -1,6 +1,6 @@
 """Parsing of one node's operation history, matching each entry to a resource, clone instance or orphan.
 
-See docs/reference/scheduler-model.md 11.
+See docs/protocols/scheduler-model.md 11.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Interpretation of operation results as resource roles and failures (docs/reference/scheduler-model.md 12)."""
+"""Interpretation of operation results as resource roles and failures (docs/protocols/scheduler-model.md 12)."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ def _check_expiry(history: History, entry: Entry) -> bool:
     """Return whether an operation history entry has expired under the resource's `failure-timeout`.
 
     Also schedule clearing of the fail count if it has expired or the failed operation's parameters have changed. See
-    docs/reference/scheduler-model.md 12.2.
+    docs/protocols/scheduler-model.md 12.2.
     """
     ws, rsc, node = history.ws, history.rsc, history.node
     if entry.status == ExecStatus.NOT_INSTALLED:
@@ -183,7 +183,7 @@ def _clear_failcount(ws: WorkingSet, rsc: Resource, node: Node) -> None:
 def _remap(history: History, entry: Entry, expired: bool) -> None:
     """Reinterpret a recorded operation's return code and status by comparing them with the expected result.
 
-    See docs/reference/scheduler-model.md 12.3.
+    See docs/protocols/scheduler-model.md 12.3.
     """
     ws, rsc, node = history.ws, history.rsc, history.node
     healthy = effective_rc(entry.rc)
@@ -251,7 +251,7 @@ def set_active(rsc: Resource) -> None:
 
 
 def _update_state(history: History, entry: Entry, rc: int) -> None:
-    """Update the resource's current role from an operation's result (docs/reference/scheduler-model.md 12.5)."""
+    """Update the resource's current role from an operation's result (docs/protocols/scheduler-model.md 12.5)."""
     rsc = history.rsc
     clear = False
     if rc == OcfCode.NOT_INSTALLED or (not rsc.is_bundled() and entry.is_masked_probe()):
@@ -297,7 +297,7 @@ def _clear_failure(history: History) -> None:
 
 
 def _unpack_pending(history: History, entry: Entry) -> None:
-    """Update the resource's state for a pending operation (docs/reference/scheduler-model.md 12.6)."""
+    """Update the resource's state for a pending operation (docs/protocols/scheduler-model.md 12.6)."""
     ws, rsc, node = history.ws, history.rsc, history.node
     last = history.last_failure
     if (
@@ -338,7 +338,7 @@ def _record_failed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> N
 def _unpack_failure(history: History, entry: Entry, on_fail: int, fail_role: int) -> None:
     """Record an operation failure that is neither ignored nor expired, and update the resource's role and bans.
 
-    See docs/reference/scheduler-model.md 12.8.
+    See docs/protocols/scheduler-model.md 12.8.
     """
     ws, rsc, node = history.ws, history.rsc, history.node
     history.last_failure = entry

@@ -1,6 +1,6 @@
 """Tracking of the nodes where a resource is active, and the `on-fail` response to its failures.
 
-See docs/reference/scheduler-model.md 11.5.
+See docs/protocols/scheduler-model.md 11.5.
 """
 
 from __future__ import annotations

@@ -1,1 +1,1 @@
-"""Parsing of primitives, groups, clones and bundles from the CIB (docs/reference/scheduler-model.md 8)."""
+"""Parsing of primitives, groups, clones and bundles from the CIB (docs/protocols/scheduler-model.md 8)."""

@@ -1,6 +1,6 @@
 """Expansion of a bundle into an implicit clone and each replica's container, IP address and remote connection.
 
-See docs/reference/scheduler-model.md 8.7.
+See docs/protocols/scheduler-model.md 8.7.
 """
 
 from __future__ import annotations

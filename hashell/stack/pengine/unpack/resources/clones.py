@@ -1,4 +1,4 @@
-"""Parsing of clones and creation of their instances (docs/reference/scheduler-model.md 8.6)."""
+"""Parsing of clones and creation of their instances (docs/protocols/scheduler-model.md 8.6)."""
 
 from __future__ import annotations
 

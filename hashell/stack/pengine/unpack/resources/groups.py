@@ -1,4 +1,4 @@
-"""Parsing of groups and their members (docs/reference/scheduler-model.md 8.5)."""
+"""Parsing of groups and their members (docs/protocols/scheduler-model.md 8.5)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Counts of total, disabled and blocked resource instances, for the status summary.
 
-See docs/reference/scheduler-model.md 0.
+See docs/protocols/scheduler-model.md 0.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Finding resources and other elements by id (docs/reference/scheduler-model.md 2.6, 14.1)."""
+"""Finding resources and other elements by id (docs/protocols/scheduler-model.md 2.6, 14.1)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Implicit connection resources of guest and bundle nodes.
 
-See docs/reference/scheduler-model.md 7.3, 7.5.
+See docs/protocols/scheduler-model.md 7.3, 7.5.
 """
 
 from __future__ import annotations

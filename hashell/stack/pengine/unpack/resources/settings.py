@@ -1,6 +1,6 @@
 """Parsing common to all resource variants: meta attributes, flags, policies and children.
 
-See docs/reference/scheduler-model.md 8.
+See docs/protocols/scheduler-model.md 8.
 """
 
 from __future__ import annotations
@@ -203,7 +203,7 @@ def _default_requires(ws: WorkingSet, rsc: Resource) -> str:
 def target_role(ws: WorkingSet, rsc: Resource) -> int:
     """Return the role that `target-role` limits the resource to, or Role.UNKNOWN for no limit.
 
-    See docs/reference/scheduler-model.md 8.8.
+    See docs/protocols/scheduler-model.md 8.8.
     """
     text = rsc.meta.get("target-role")
     if text is None or text.lower() in ("started", "default"):
@@ -307,7 +307,7 @@ def is_disabled(rsc: Resource) -> bool:
     return role == Role.STOPPED or (role == Role.UNPROMOTED and rsc.top().promotable)
 
 
-# Expansion of resource templates (docs/reference/scheduler-model.md 8.3).
+# Expansion of resource templates (docs/protocols/scheduler-model.md 8.3).
 
 
 def expand_template(ws: WorkingSet, element: _Element) -> _Element | None:

@@ -1,4 +1,4 @@
-"""The reference's example programs start, match upstream recordings, and work with hashell's daemons."""
+"""The specifications' example programs start, match upstream recordings, and work with hashell's daemons."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.stack.cib.test_daemon import connected, stack  # noqa: F401
 from tests.support.patience import DEADLINE, wait_until
 
 REPO = Path(__file__).resolve().parents[2]
-EXAMPLES = REPO / "docs" / "reference" / "examples"
+EXAMPLES = REPO / "docs" / "protocols" / "examples"
 DATA = REPO / "tests" / "conformance" / "data"
 
 

@@ -7,8 +7,13 @@ needlessly, no CIB version is lost, and the cluster recovers when the faults end
 
 from __future__ import annotations
 
+import hashlib
 import os
+import subprocess
+import sys
 from copy import deepcopy
+from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from lxml.etree import SubElement
@@ -32,6 +37,7 @@ from tests.simulation.cluster_scenario import (
 from tests.simulation.combined_scenario import FIRST_COMBINED_SEED
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
+from tests.simulation.network import RingNetwork
 from tests.simulation.node import Node
 from tests.simulation.scenario_files import build_scenario
 
@@ -77,6 +83,30 @@ def test_same_seed_gives_an_identical_run() -> None:
     first, second = run_seed(5), run_seed(5)
     assert first.cluster.log == second.cluster.log
     assert first.cluster.heard == second.cluster.heard
+
+
+def print_packet_digest(seed: int) -> None:
+    """Print a digest of all packets of a run, which include every message between daemons of different nodes."""
+    digest, send = hashlib.sha256(), RingNetwork._send
+
+    def record(network, source, effect):
+        digest.update(effect.data)
+        send(network, source, effect)
+
+    with patch.object(RingNetwork, "_send", record):
+        run_seed(seed)
+    print(digest.hexdigest())
+
+
+@pytest.mark.parametrize("seed", [0, 3, 5])
+def test_run_does_not_depend_on_the_hash_seed(seed: int) -> None:
+    """A core that acts in the order of a set of strings would behave differently in another process."""
+    command = [sys.executable, "-c", f"from {__name__} import print_packet_digest; print_packet_digest({seed})"]
+    first, second = (
+        subprocess.check_output(command, cwd=Path(__file__).parents[2], env={**os.environ, "PYTHONHASHSEED": value})
+        for value in ("1", "2")
+    )
+    assert first == second
 
 
 def test_different_seeds_give_different_runs_with_faults() -> None:

@@ -1,1 +1,1 @@
-"""Compatibility with release 1.0.0, checked by running it from git history."""
+"""Compatibility with every earlier release, checked by running each from git history."""

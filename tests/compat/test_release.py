@@ -15,7 +15,8 @@ from typing import Any
 
 import pytest
 
-from hashell.model.text.xml_format import pretty
+from hashell.model.replica_list import read_lists
+from hashell.model.text.xml_format import parse, pretty
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_options import FORM
 from tests.status.clusters import cluster
@@ -30,6 +31,7 @@ RELEASES = {
     "1.3.0": "73b91cb46518ca3b295cbcdc589bb4e1c0c92464",
     "1.3.1": "9c1db103f49958b57338d0b6bfb3b385dbb7ed63",
     "1.4.0": "5706fc58439db5732cf60c032ce60e7c227945d8",
+    "1.4.1": "a2fdfbff5f2c637e8fa5dc78437e2f2ff7b27ed0",
 }
 REPO = Path(__file__).resolve().parents[2]
 
@@ -140,7 +142,8 @@ def list_paths(value: Any, path: str) -> Iterator[str]:
         yield f"{path} is {type(value).__name__.replace('float', 'int')}"
 
 
-@pytest.fixture(scope="module", params=list(reversed(RELEASES)))  # The default run takes only the first.
+# The default run takes only the first, which is the newest minor release.
+@pytest.fixture(scope="module", params=sorted(RELEASES, key=lambda version: version.endswith(".0"))[::-1])
 def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a directory with the released package."""
     commit = RELEASES[request.param]
@@ -225,6 +228,34 @@ def test_a_released_cluster_can_be_managed_and_restarted(release: Path, tmp_path
         )
         assert "node1" in located and "pe-input-0" in history and "pe-input-0" in report
         assert old.succeed("resource locate p")[0].split()[-1] == "node1"
+    finally:
+        new.run("cluster destroy -y")
+
+
+def test_a_cluster_can_be_downgraded(release: Path, tmp_path: Path) -> None:
+    old, new = Installation(release, tmp_path), Installation(REPO, tmp_path)
+    try:
+        *_, before = new.succeed(
+            "cluster start --embedded 2",
+            "cluster wait_for_startup 120",
+            "configure primitive s ocf:pacemaker:Stateful op monitor interval=1s role=Promoted op monitor interval=2s",
+            "configure property fence-remote-without-quorum=true",
+            "-w configure clone db s meta promotable=true track-replicas=true",
+            "configure show xml",
+        )
+        assert list(read_lists(parse(before.encode()))) == ["s"]
+        *_, status, after = old.succeed(
+            "cluster restart -y",
+            "cluster wait_for_startup 120",
+            "-w resource meta db set priority 1",
+            "configure verify",
+            "status --output-as=xml",
+            "configure show xml",
+        )
+        assert len(parse(status.encode()).findall("resources/clone/resource[@role='Promoted']")) == 1
+        if not (release / "hashell/model/replica_list.py").exists():
+            assert read_lists(parse(after.encode())) == {}, "a list that the DC does not maintain must be void"
+            assert "current-replicas" not in old.succeed("configure delete hashell-replicas", "configure show")[1]
     finally:
         new.run("cluster destroy -y")
 

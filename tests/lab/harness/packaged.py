@@ -107,6 +107,8 @@ def _offer(host: Host, directory: Path, source: str) -> None:
     shutil.copytree(directory, host.place(PLACE))
     host.write("/etc/apt/sources.list", "")
     host.write("/etc/apt/sources.list.d/hashell.list", source)
+    # apt would keep the lists of a repository that was built later.
+    host.run("sh", "-c", "rm -f /var/lib/apt/lists/_srv_*", check=True)
     host.run("apt-get", "update", "-q", check=True)
 
 

@@ -182,7 +182,8 @@ class Devices(Power):
             done(FenceResult(1, ExecStatus.ERROR, "this node has no access"))
             return
         super()._switch(by, victim, job, done)
-        if by is victim:  # It cannot report that.
+        # A node cannot report its own fencing, and an agent that waits for a dead host reports a failure.
+        if by is victim or (victim in self.wrecks and self._waits_for_power(job)):
             self._fenced.discard(victim.name)
 
     def _act(self, victim: Node | RemoteNode, job: AgentJob) -> None:

@@ -14,6 +14,7 @@ from lxml import etree
 
 from hashell.model.cib.version import CibVersion
 from hashell.model.faults import FaultId
+from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.operations.actions import DECLARATIONS
 from hashell.stack.cib.commits import COMMIT_SECONDS
 from hashell.stack.supervisor.state_machine import Phase
@@ -282,6 +283,7 @@ class CombinedScenario(ClusterScenario):
             if (cib := self._read_cib()) is None:
                 return "there is no DC"
             self._confirm_unguarded(cib)
+            self._recover_disarmed()
             self._release_locks(cib)
             self._repair_blocking_disks()
             outages = list_outages(cluster, self.site)
@@ -325,6 +327,23 @@ class CombinedScenario(ClusterScenario):
             is_unguarded = node.id in cluster.nodes and not node.up and watchdog.armed_boot != node.started
             if is_unguarded and not is_down and cluster.is_idle():
                 self.operator.confirm_loss(cluster.nodes[cluster.up()[0]], node)
+
+    def _recover_disarmed(self) -> None:
+        """Follow the advice of `status` for each node that no watchdog resets, as its stop left resources running."""
+        cluster = self.cluster
+        for node in cluster.nodes.values() if self._watchdogs else ():
+            if node.up or not node.has_left_resources or not self._is_fencing_refused(node):
+                continue
+            if node.machine.has_power:
+                node.boot()
+            elif cluster.is_idle():
+                self.operator.confirm_loss(cluster.nodes[cluster.up()[0]], node)
+
+    def _is_fencing_refused(self, target: Node) -> bool:
+        """Return whether the latest fencing of a node has failed because it was stopped with resources running."""
+        fencers = (node.processes.get("stonithd") for node in self.cluster.nodes.values())
+        histories = (fencer.core.history.newest_first(target.name) for fencer in fencers if fencer and fencer.ready)
+        return any(ops and ops[0].outcome and ops[0].outcome.reason == LEFT_RUNNING for ops in histories)
 
     def _release_locks(self, cib: etree._Element) -> None:
         """Follow the advice of `why` for each resource that is locked to a running node where it may not start.

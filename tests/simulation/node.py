@@ -47,6 +47,7 @@ class Node:
         self.frozen_until = 0.0
         self.started = 0.0  #: when it was booted
         self.has_completed_stop = False  #: its controller has moved all resources away, and exited
+        self.has_left_resources = False  #: some were unmanaged, and kept running after that stop
         self.boots_at = 0.0  #: the end of its last delayed boot
         self.read_watchdog: Callable[[], int] = lambda: 0  #: returns the timeout in milliseconds, or 0 if not armed
         self._losses = 0  #: of its power
@@ -144,6 +145,7 @@ class Node:
 
     def _record_state(self, asked: ReportState) -> None:
         self.has_completed_stop = asked.state == COMPLETE
+        self.has_left_resources = self.has_completed_stop and bool(self.machine.active)
 
     def _panic(self, reason: str) -> None:
         self.world.note(f"panic of {self.name}: {reason}")

@@ -15,6 +15,8 @@ from hashell.model.values.durations import milliseconds
 OPTIONS = ("fencing-watchdog-timeout", "stonith-watchdog-timeout")
 # The attribute and value with which a node reports that it has no watchdog although the option is set.
 ATTRIBUTE, MISSING = "#watchdog", "none"
+# The reason with which the fencer refuses to wait for a watchdog that a clean stop has disarmed.
+LEFT_RUNNING = "it may have been stopped with resources still running, and no watchdog resets a stopped node"
 # Default watchdog timeout of sbd.
 USUAL_WATCHDOG_MS = 5000
 

@@ -38,6 +38,7 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
 from hashell.stack.fault_reports import report_fault
 from hashell.stack.stonithd import self_fencing
+from hashell.stack.stonithd.clean_stop import find_left_running
 from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
@@ -47,17 +48,23 @@ from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
+from hashell.stack.supervisor.state_machine import COMPLETE, PACEMAKERD
 from hashell.stack.watchdog import self_fencing as watchdog_self_fencing
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict, classify_request
 from hashell.stack.wire.cib.permissions import AclChecker
 from hashell.stack.wire.corosync.key_link import KeyLink
 from hashell.stack.wire.corosync.timing_tracker import TimingTracker
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.stack.wire.pacemaker.client import PacemakerClient
+from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.peers.peer_cache import Peer
 from hashell.stack.wire.stonithd import messages
+from hashell.timeouts import running_timeout
 
 _WATCHDOG_PERIOD = 2.0
+_STOP_SECONDS = 5.0  # how long a stopping fencer waits for each answer of another daemon, and for the disk
 _WATCHDOGS_FILE = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
 _POWER_ONS_FILE = "power-ons.xml"  # runtime file with the outstanding `on` actions of reboots
 
@@ -92,6 +99,7 @@ class FencerDaemon(Daemon[Fencer]):
         self._rebuild: asyncio.Handle | None = None
         self._stale: Fault | None = None  #: while the configuration cannot be read
         self._keeping = asyncio.Lock()
+        self._saving: asyncio.Task[None] | None = None  #: the latest write of the watchdog timeouts
         self._timing = self.own(TimingTracker(settings))
         self.link = self.join("stonith-ng", on_quorum=self._handle_quorum, before_joining=self._timing.connect)
         self._keys = self.own(KeyLink(settings, SILENT_KEY, self._handle_silences, self.log))
@@ -103,7 +111,7 @@ class FencerDaemon(Daemon[Fencer]):
             KillRun: lambda effect: self.tasks.start(self._kill(effect.run)),
             FetchMetadata: lambda effect: self.tasks.start(self._fetch(effect.agent)),
             MustLeave: lambda _effect: self._leave(),
-            SaveWatchdogTimeouts: lambda effect: self.tasks.start(self._save_watchdog_timeouts(effect.told)),
+            SaveWatchdogTimeouts: self._begin_saving,
             SavePowerOns: lambda effect: self._save_power_ons(effect.records),
             WatchNodes: lambda effect: self._keys.set(WATCHED_KEY, " ".join(map(str, effect.node_ids))),
             ReportPowerOff: lambda effect: self._keys.set(OFF_KEY, " ".join(map(str, effect.numbers))),
@@ -136,6 +144,50 @@ class FencerDaemon(Daemon[Fencer]):
         found = watchdog_self_fencing.read_protection(self.settings)
         self.deliver(lambda core: core.watchdog(found.resets_in, self.now(), guarded=found.there))
 
+    def shutdown(self) -> None:
+        if self.core is not None and self.core.uses_watchdogs:
+            self.tasks.start(self._stop_with_watchdogs())
+        else:
+            super().shutdown()
+
+    async def _stop_with_watchdogs(self) -> None:
+        """Exit, but first report the resources that a clean stop of the node leaves running without a watchdog."""
+        if await self._is_stop_complete():
+            left_running = await self._read_left_running()
+            self.deliver(lambda core: core.handle_clean_stop(left_running))
+            if self._saving is not None:
+                await asyncio.wait([self._saving], timeout=_STOP_SECONDS)
+        self.end(ExitCode.OK)
+
+    async def _is_stop_complete(self) -> bool:
+        """Return whether the node has completed a clean stop, the only kind of stop that disarms its watchdog."""
+        replies: asyncio.Queue[etree._Element] = asyncio.Queue()
+        client = PacemakerClient(self.settings, PACEMAKERD, on_event=replies.put_nowait)
+        ping = Envelope(task="ping", reference="stop", sys_from="stonith-ng", sys_to=PACEMAKERD, t=PACEMAKERD)
+        try:
+            async with running_timeout(_STOP_SECONDS):
+                await client.connect()
+                await client.request(ping.element())
+                state = payload(await replies.get())
+        except TimeoutError:
+            return True  # a slow pacemakerd service may still disarm it
+        except IpcError:
+            return False
+        finally:
+            await client.close()
+        return state is not None and state.get("pacemakerd_state") == COMPLETE
+
+    async def _read_left_running(self) -> list[str]:
+        """Return the nodes that may keep running resources after their stop. Without a CIB, that is this node."""
+        if (client := self.cib) is not None:
+            try:
+                async with running_timeout(_STOP_SECONDS):
+                    cib = await client.query()  # the copy has no operation history
+                return find_left_running(cib, self.link.name, time.time())
+            except Exception:  # no failure may prevent the announcement
+                self.log.exception("cannot determine whether resources are still running here; assuming that they are")
+        return [self.link.name]
+
     def _load_watchdog_timeouts(self) -> dict[str, int | None]:
         """Load the nodes' watchdog timeouts that the previous fencer saved."""
         try:
@@ -143,6 +195,9 @@ class FencerDaemon(Daemon[Fencer]):
             return {name: told for name, told in kept.items() if told is None or isinstance(told, int)}
         except (OSError, ValueError, AttributeError):
             return {}
+
+    def _begin_saving(self, asked: SaveWatchdogTimeouts) -> None:
+        self._saving = self.tasks.start(self._save_watchdog_timeouts(asked.told))
 
     async def _save_watchdog_timeouts(self, told: Mapping[str, int | None]) -> None:
         """Save the nodes' watchdog timeouts, one write at a time and in a thread because the disk may be slow."""

@@ -8,6 +8,9 @@ announces whether its node has one. A node whose watchdog is absent or unknown i
 Fencers save the announcements of lost nodes and pass them on to new peers, because all fencers may restart while a node
 is away. If saved announcements disagree, "no watchdog" wins, because it is unknown which one is newer. If Pacemaker
 fencers are present, a node without a watchdog must leave the cluster.
+
+A clean stop disarms the watchdog. That is harmless if nothing runs on the node, so its announcement stays valid.
+Otherwise its fencer withdraws the announcement before it exits.
 """
 
 from __future__ import annotations
@@ -19,13 +22,14 @@ from math import inf
 from lxml import etree
 
 from hashell.model.agent_metadata import Action, AgentMetadata
+from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.query.fencing import WATCHDOG_AGENT, WATCHDOG_DEVICE
 from hashell.model.ring_timing import SBD_LAG, RingTiming, compute_self_fencing_wait
 from hashell.model.values.scalars import integer_of
 from hashell.stack.effects import Effect
 from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.messages import RESETS_IN
+from hashell.stack.wire.stonithd.messages import DISARMED, RESETS_IN
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, Outcome
 
 AGENT, DEVICE = WATCHDOG_AGENT, WATCHDOG_DEVICE
@@ -41,6 +45,10 @@ METADATA = AgentMetadata(
 _KEPT = "kept"
 # Seconds for which a node may lack a watchdog among Pacemaker nodes, because sbd may still be starting.
 _WATCHDOG_GRACE = 10.0
+# Replaces the timeout of a node that may have been stopped with resources still running.
+_STOPPED = -1
+#: The result of watchdog fencing for such a node.
+NOT_RESET = replace(NO_DEVICE, reason=LEFT_RUNNING)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +63,22 @@ class MustLeave(Effect):
 class SaveWatchdogTimeouts(Effect):
     """Effect: save each node's watchdog timeout, so that the fencer still knows it after a restart.
 
-    `told` maps each node to milliseconds: 0 if it has no watchdog, or None if it has announced no timeout.
+    `told` maps each node to milliseconds: 0 if it has no watchdog, -1 if a stop may have disarmed it while resources
+    were running, or None if it has announced no timeout.
     """
 
     told: Mapping[str, int | None]
+
+
+def _write_timeout(element: etree._Element, resets_in: int) -> None:
+    """Add a node's watchdog timeout to a greeting. Older releases read a disarmed watchdog as a missing one."""
+    element.set(RESETS_IN, str(max(resets_in, 0)))
+    if resets_in == _STOPPED:
+        element.set(DISARMED, "true")
+
+
+def _read_timeout(element: etree._Element) -> int:
+    return _STOPPED if element.get(DISARMED) else integer_of(element, RESETS_IN)
 
 
 class SelfFencing:
@@ -77,6 +97,7 @@ class SelfFencing:
         self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
         self.resets_in = resets_in  #: the milliseconds after which this node is reset, 0 for never
         self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
+        self._left_running: dict[str, int] = {}  # overrides both once this node has stopped
         self._unguarded_since: float | None = None
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
         self._exclusions: dict[str, tuple[float, float]] = {}  # by lost node, when it was excluded and its wait then
@@ -98,29 +119,44 @@ class SelfFencing:
     def greeting(self) -> etree._Element:
         """Build the message that introduces this fencer to its peers and shares the nodes' watchdog timeouts."""
         poke = etree.Element("stonith_command", t=messages.TYPE, st_op="poke")
-        poke.set(RESETS_IN, str(self.resets_in))
+        _write_timeout(poke, self._left_running.get(self.local.lower(), self.resets_in))
         for name, resets_in in self._told.items():
             if resets_in is not None:
-                etree.SubElement(poke, "node", uname=name).set(RESETS_IN, str(resets_in))
+                _write_timeout(etree.SubElement(poke, "node", uname=name), resets_in)
         for name, resets_in in self._before.items():
-            if resets_in == 0 and name not in self._told:
-                etree.SubElement(poke, "node", {"uname": name, RESETS_IN: "0", _KEPT: "true"})
+            if resets_in is not None and resets_in <= 0 and name not in self._told:
+                _write_timeout(etree.SubElement(poke, "node", {"uname": name, _KEPT: "true"}), resets_in)
         return poke
 
     def record_greeting(self, sender: str, poke: etree._Element) -> list[Effect]:
         told, known = poke.get(RESETS_IN), self._known
-        self._told[sender.lower()] = None if told is None else integer_of(poke, RESETS_IN)
+        self._told[sender.lower()] = None if told is None else _read_timeout(poke)
         for node in poke.iterchildren("node"):
-            name, resets_in = (node.get("uname") or "").lower(), integer_of(node, RESETS_IN)
+            name, resets_in = (node.get("uname") or "").lower(), _read_timeout(node)
             if node.get(_KEPT):
                 self._before[name] = resets_in
             else:
                 self._told.setdefault(name, resets_in)
         return [SaveWatchdogTimeouts(self._known)] if self._known != known else []
 
+    def record_stop(self, left_running: Collection[str]) -> list[Effect]:
+        """Record this node's clean stop, and stop relying on the watchdogs of the nodes in `left_running`.
+
+        The greeting announces that only for this node. For the others it is only saved, because this fencer will not
+        hear whether they stop too. Their own announcements, or those of a peer that has kept running, replace it.
+        """
+        known = {**self._known, self.local.lower(): self.resets_in}
+        names = (name.lower() for name in left_running)
+        self._left_running = {name: _STOPPED for name in names if known.get(name, 0) != 0}
+        return [SaveWatchdogTimeouts(self._known)] if self._left_running else []
+
+    def is_disarmed(self, node: str) -> bool:
+        """Return whether a node may have been stopped with resources still running."""
+        return self._known.get(node.lower()) == _STOPPED
+
     @property
     def _known(self) -> dict[str, int | None]:
-        return {**self._before, **self._told}
+        return {**self._before, **self._told, **self._left_running}
 
     def device(self) -> DeviceSpec | None:
         """Return the watchdog device through which this node fences itself on request, or None."""
@@ -165,6 +201,8 @@ class SelfFencing:
         """
         if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
             return False, None
+        if self.is_disarmed(target):
+            return False, NOT_RESET
         known = self._known
         told = known.get(target.lower(), 0)
         if told or (told is None and self.have_watchdog):

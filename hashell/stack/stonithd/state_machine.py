@@ -181,6 +181,23 @@ class Fencer(Operations):
             effects.append(MustLeave())
         return effects
 
+    @property
+    def uses_watchdogs(self) -> bool:
+        """Whether watchdog fencing is configured, or this node has a watchdog that would allow it."""
+        return bool(self._self_fencing.waiting_ms or self._self_fencing.resets_in)
+
+    def handle_clean_stop(self, left_running: Sequence[str]) -> list[Effect]:
+        """Handle the completed stop of this node, which has disarmed its watchdog.
+
+        `left_running` is the result of `clean_stop.find_left_running`. If it includes this node, the other fencers are
+        notified that they must not rely on its watchdog.
+        """
+        effects = self._self_fencing.record_stop(left_running)
+        if effects and self.local in left_running:
+            text = "resources may still be running here; watchdog fencing of this node fails until it is started again"
+            effects += [LogLine("notice", text), self._greeting()]
+        return effects
+
     def _change_devices(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
         return self._finish_registration(call, change_devices(self.table, call.element, at.now))
 
@@ -557,9 +574,9 @@ class Fencer(Operations):
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
             member = self._is_alive(drive.op.target)
-            return self._announce_timeout(
-                drive, watchdog_fencing.finish_wait(drive, member=member, quorate=self._quorate)
-            )
+            is_disarmed = self._self_fencing.is_disarmed(drive.op.target)
+            effects = watchdog_fencing.finish_wait(drive, member=member, quorate=self._quorate, is_disarmed=is_disarmed)
+            return self._announce_timeout(drive, effects)
         if what == "again":
             has_watchdog, _ = self._self_fencing.check_watchdog(drive.op.target, member=True)
             return self._announce_timeout(drive, coordinator.resume_self_fencing(drive, has_watchdog=has_watchdog))

@@ -17,7 +17,7 @@ from hashell.model.result_codes import ExecStatus
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, OwnedOperation, command_for, end
 from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
-from hashell.stack.stonithd.self_fencing import DEVICE
+from hashell.stack.stonithd.self_fencing import DEVICE, NOT_RESET
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome
 
@@ -92,16 +92,19 @@ def repeat_request(drive: OwnedOperation, *, has_watchdog: bool) -> list[Effect]
     return begin(drive) if has_watchdog else _handle_refusal(drive, drive.op.target, NO_DEVICE)
 
 
-def finish_wait(drive: OwnedOperation, *, member: bool, quorate: bool) -> list[Effect]:
+def finish_wait(drive: OwnedOperation, *, member: bool, quorate: bool, is_disarmed: bool) -> list[Effect]:
     """Complete a watchdog fencing operation after the target has had time to reset itself.
 
     The operation succeeds only if the target has left the membership and the local partition has quorum. Otherwise the
-    target may have kept quorum, and so may still be running.
+    target may have kept quorum, and so may still be running. It also fails if the target has completed a stop in the
+    meantime, and has disarmed its watchdog with resources still running.
     """
     if member:
         return end(drive, _STILL_MEMBER)
     if not quorate:
         return end(drive, _NO_QUORUM)
+    if is_disarmed:
+        return end(drive, NOT_RESET)
     drive.op.delegate = drive.op.target
     return end(drive, SUCCESS)
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from hashell.client.fencing.gaps import FENCING_GAP_EFFECT, FencingGap, group_by_gap
 from hashell.lightclass import replace
+from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Wait, WaitReason
@@ -147,6 +148,9 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
         if name in describe_fencing_retries(board.waits):
             advice = "; repair fencing and wait for the retry, or make sure that it is powered off, then run {}"
+        if ended is not None and ended.reason == LEFT_RUNNING:
+            remedy = f"cluster start {name}"
+            advice = f"; {{}} lets it rejoin, or make sure that it is powered off, then run `node clearstate {name}`"
         if name not in unclean:  # there is no unclean state to clear
             remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
         if not (board.have_quorum and board.dc):  # the other partition may be healthy

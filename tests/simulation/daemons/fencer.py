@@ -7,11 +7,13 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.model.agent_metadata import parse_metadata
+from hashell.model.cib.document import copy_tree
 from hashell.model.exit_codes import ExitCode
 from hashell.model.ring_timing import RingTiming
 from hashell.ra.agent_types import AgentJob, FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent, SendPeer
 from hashell.stack.stonithd import reboot_detection
+from hashell.stack.stonithd.clean_stop import find_left_running
 from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
@@ -76,6 +78,14 @@ class FencerProcess(Process):
         self.link.join()
         self.ready = True
         self._follow_cib()
+
+    def shutdown(self) -> None:
+        if self.ready and self.core.uses_watchdogs and self.node.has_completed_stop:
+            manager, left_running = self.node.processes.get("cib"), [self.node.name]
+            if manager is not None and manager.ready:
+                left_running = find_left_running(copy_tree(manager.core.document), self.node.name, self.node.epoch)
+            self.perform(self.core.handle_clean_stop(left_running))
+        super().shutdown()
 
     def now(self) -> InputContext:
         world, node = self.world, self.node

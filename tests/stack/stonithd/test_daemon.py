@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -20,12 +21,16 @@ from hashell.stack.cib import daemon as cib_daemon
 from hashell.stack.effects import SendPeer
 from hashell.stack.lrmd import daemon as lrmd_daemon
 from hashell.stack.stonithd import daemon as fencer_daemon
+from hashell.stack.supervisor.pacemakerd import PacemakerdService
+from hashell.stack.supervisor.state_machine import COMPLETE, STOPPING
 from hashell.stack.watchdog import self_fencing
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.lrmd.client import LrmdClient
+from hashell.stack.wire.peers.cpg_connection import ClusterLink
 from hashell.stack.wire.stonithd.client import FencerClient
 from hashell.stack.wire.stonithd.messages import RESETS_IN
 from tests.stack.wire.fakering import FakeRing
+from tests.support.patience import until
 
 AGENT = """#!/bin/sh
 while read -r line; do
@@ -98,6 +103,50 @@ async def test_the_first_greeting_announces_the_watchdog(
         await daemon.close()
     sent = [effect.element for effect in effects if isinstance(effect, SendPeer)]
     assert [each.get(RESETS_IN) for each in sent if each.get("st_op") == "poke"] == ["5000"]
+
+
+@pytest.mark.parametrize(
+    ("state", "operation", "announced"),
+    [(COMPLETE, "start", "0"), (COMPLETE, "stop", "5000"), (STOPPING, "start", "5000")],
+    ids=["resource left running", "nothing left running", "watchdog stays armed"],
+)
+async def test_only_a_clean_stop_that_leaves_a_resource_running_withdraws_the_watchdog(
+    settings: NodeSettings, monkeypatch: pytest.MonkeyPatch, state: str, operation: str, announced: str
+) -> None:
+    monkeypatch.setattr(self_fencing, "read_protection", lambda _settings: self_fencing.Guard(True, 5000))
+    history = f"""<node_state id="2" uname="node2"><lrm id="2"><lrm_resources>
+    <lrm_resource id="a" class="ocf" provider="heartbeat" type="Dummy"><lrm_rsc_op id="a_last_0" call-id="1"
+    operation="{operation}" rc-code="0" op-status="0" interval="0"/></lrm_resource></lrm_resources></lrm>
+    </node_state>"""
+    greetings = ["5000"]
+    peer = ClusterLink(
+        settings,
+        "stonith-ng",
+        on_message=lambda _sender, element: greetings.extend(element.xpath(f"@{RESETS_IN}")),
+        on_peers=lambda *_: None,
+    )
+    service, fencer = (
+        PacemakerdService(settings, asyncio.Event()),
+        fencer_daemon.FencerDaemon(settings, asyncio.Event()),
+    )
+    service.state = state
+    async with running(settings, cib_daemon), asyncio.timeout(60):
+        await service.listen()
+        await peer.connect()
+        cib = CibClient(settings, "test")
+        await cib.connect(wait=20)
+        await cib.create("status", parse(history))
+        ended = asyncio.ensure_future(fencer.run())
+        await until(lambda: fencer.cib is not None)
+        fencer.stop.set()
+        assert await ended == 0
+        peer.send(etree.Element("stonith_command", {RESETS_IN: "last"}))
+        await until(lambda: greetings[-1] == "last")
+        for part in (cib, peer, service):
+            await part.close()
+    assert greetings[-2] == announced
+    saved = settings.state_dir / "watchdogs"
+    assert (saved.exists() and json.loads(saved.read_text()).get("node2") == -1) == (announced == "0")
 
 
 async def test_devices_from_the_cib_fence_and_disappear_when_deleted(settings: NodeSettings, tmp_path: Path) -> None:

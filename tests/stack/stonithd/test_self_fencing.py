@@ -7,12 +7,13 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
+from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.ring_timing import RingTiming
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing
 from hashell.stack.stonithd.state_machine import Fencer
-from hashell.stack.wire.stonithd.messages import CAME_SINCE
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, RESETS_IN
 from tests.stack.stonithd.bus import GOOD, Bus, status
 
 OPTION = """<cib><configuration><crm_config><cluster_property_set id="o">
@@ -354,3 +355,85 @@ def test_pacemaker_node_is_assumed_to_have_the_local_watchdog_timeout():
 @pytest.mark.parametrize(("before", "booted"), [("a@boot1", True), ("a@boot2", False), ("a", True)])
 def test_a_restart_of_hashelld_is_not_a_reset(before, booted):
     assert Process("b@boot2").has_rebooted_since(before) == booted
+
+
+REFUSED = ("10", "1")
+
+
+def stop(bus: Bus, node: str, *left_running: str) -> None:
+    """Stop a node cleanly, while the given nodes run resources that a stop leaves alone."""
+    bus.apply(node, bus.cores[node].handle_clean_stop(left_running))
+    bus.run(0.1)
+    bus.kill(node)
+
+
+def start(bus: Bus, *nodes: str) -> None:
+    """Start new fencers, whose watchdogs are then armed."""
+    bus.alive += [node for node in nodes if node not in bus.alive]
+    for node in nodes:
+        bus.cores[node] = Fencer(node, bus.kept.get(node, {}))
+    for node in bus.alive:
+        core = bus.cores[node]
+        bus.apply(node, core.members(bus.alive, bus.alive if node in nodes else nodes, [], bus.at()))
+        bus.apply(node, core.configure(OPTIONS, bus.now) + core.watchdog(5000, bus.at(), guarded=True))
+    bus.run(1)
+
+
+@pytest.mark.parametrize("restarted", [(), ("n1",), ("n1", "n2")])
+@pytest.mark.parametrize(("left_running", "outcome"), [((), ("0", "0")), (("n3",), REFUSED)])
+def test_stopped_node_counts_as_fenced_only_if_it_left_nothing_running(left_running, outcome, restarted):
+    bus = cluster(*NAMES)
+    stop(bus, "n3", *left_running)
+    start(bus, *restarted)
+    assert waited(bus)[1] == outcome
+    assert any(LEFT_RUNNING in line for line in bus.log) == bool(left_running)
+
+
+def test_target_that_completes_its_stop_during_the_wait_does_not_count_as_fenced():
+    bus = cluster(*NAMES)
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "reboot")
+    bus.run(1)
+    stop(bus, "n3", "n3")
+    bus.run()
+    assert status(bus.result(client)) == REFUSED
+
+
+def test_watchdog_counts_again_once_the_stopped_node_has_returned():
+    bus = cluster(*NAMES)
+    stop(bus, "n3", *NAMES)
+    start(bus, "n3")
+    bus.kill("n3")
+    assert waited(bus)[1] == ("0", "0")
+
+
+def test_fence_device_still_fences_a_node_that_left_resources_running():
+    bus = cluster(*NAMES)
+    bus.device("n2", "F")
+    stop(bus, "n3", "n3")
+    bus.behaviour = lambda node, options: (1, GOOD)
+    assert waited(bus)[1] == ("0", "0")
+
+
+def test_last_node_to_stop_is_not_assumed_to_be_reset_if_it_ran_unmanaged_resources():
+    """No other fencer hears its announcement."""
+    bus = cluster(*NAMES)
+    for name in NAMES:
+        stop(bus, name, "n3")
+    start(bus, "n1", "n2")
+    assert waited(bus)[1] == REFUSED
+
+
+def test_node_with_unmanaged_resources_that_is_lost_while_a_peer_is_stopped_counts_as_fenced():
+    bus = cluster(*NAMES)
+    stop(bus, "n1", "n3")
+    bus.kill("n3")
+    start(bus, "n1")
+    assert waited(bus)[1] == ("0", "0")
+
+
+def test_older_releases_read_a_disarmed_watchdog_as_a_missing_one():
+    fencing = SelfFencing("n3", {}, 5000)
+    fencing.record_stop(["n3"])
+    assert fencing.greeting().get(RESETS_IN) == "0"

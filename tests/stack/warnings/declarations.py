@@ -223,6 +223,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     },
     "stonithd/coordinator.py": {"by {host} failed": DEVICES},
     "stonithd/daemon.py": {
+        "cannot determine whether resources": STOPPING,
         "cannot save the unfinished reboots": LogOnly("only a restart of the fencer would lose them"),
         "cannot save the nodes' watchdog timeouts": LogOnly("safe: a watchdog that is not recorded is not trusted"),
         "lost the connection": RECONNECTS,

@@ -14,8 +14,8 @@ from tests.status.remedies.incident import Incident
 def begin(request):
     incidents = []
 
-    def begin(site=COLD, layout=None, **options):
-        incidents.append(Incident(start(site, layout or Layout(3), **options)))
+    def begin(site=COLD, layout=None, *, stalls=None, **options):
+        incidents.append(Incident(stalls or start(site, layout or Layout(3), **options)))
         return incidents[-1]
 
     failures = request.session.testsfailed

@@ -9,6 +9,8 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
 
+from hashell.client.fencing.history import FencingEvent
+from hashell.lightclass import replace
 from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.server.console.actions import Menus
@@ -41,6 +43,7 @@ class Incident:
         self.stalls, self.cluster = stalls, stalls.cluster
         self.n1, self.n2, self.n3 = (self.cluster.hosts.get(number) for number in (1, 2, 3))
         self.lease: LeaseView | None = None  #: what the membership daemon of n1 reports
+        self.shows_fencing_history = False
         self.followed: list[tuple[set[str], str]] = []  #: the functions that worded the status, and the command
         self._history = History()
         self.cluster.judge.touch(*self.cluster.nodes)
@@ -52,6 +55,9 @@ class Incident:
             dc.ctx.now = self.cluster.nodes[dc.ctx.node_id].processes["crmd"].now()
         voters = {voter.name: voter.up for voter in self.cluster.voters.values()}
         state = DaemonState(voters=voters, lease=self.lease, waits=tuple(dc.waits()) if dc else ())
+        if self.shows_fencing_history:
+            ops = self.n1.processes["stonithd"].core.history.newest_first("")
+            state = replace(state, fencing=[FencingEvent.of(op) for op in ops])
         return assemble_status(build_board(cib, now=self.n1.epoch), cib, state, self.n1.epoch, "live")
 
     def read_status(self) -> list[Problem]:

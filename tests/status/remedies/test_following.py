@@ -16,8 +16,10 @@ from hashell.status.membership.lease_view import _UNWANTED, LeaseView
 from tests.simulation.cluster_scenario import WITH_REMOTE, WITH_VOTER
 from tests.simulation.daemons.executor import FenceResources
 from tests.simulation.sites import COLD, DATABASE, REMOTE, TICKET, _primitive, combine_workloads
+from tests.simulation.stalls import Stalls
 from tests.simulation.test_stalls import DEPENDENT
 from tests.simulation.waivers import Check
+from tests.simulation.watchdogs import WatchdogScenario
 
 
 def follows(*suggestions):
@@ -476,6 +478,38 @@ def test_node_lost_during_maintenance(begin):
     incident.run("maintenance on")
     incident.n3.power_off()
     incident.follow("n3 is UNCLEAN.*in maintenance", "maintenance off", interrupts={"n3"})
+
+
+def stop_in_maintenance(begin, *others):
+    """Stop n3 while it runs `a` under watchdog fencing, restart the `others` with it, and end the maintenance."""
+    incident = begin(stalls=Stalls(WatchdogScenario(0), 300))
+    incident.shows_fencing_history = True
+    incident.run("configure location prefers-n3 a inf: n3", "maintenance on")
+    assert incident.cluster.holders("a") == ["n3"]
+    incident.cluster.judge.waivers.grant(Check.CLEAN_STOP, "the cluster is in maintenance", nodes=["n1", "n2", "n3"])
+    nodes = [getattr(incident, name) for name in (*others, "n3")]
+    for node in nodes:
+        incident.stop(node)
+    for node in nodes[:-1]:
+        node.boot()
+    incident.cluster.net.run(60.0)
+    incident.type("configure property maintenance-mode=false")
+    return incident
+
+
+@follows("fencing_problems.report_pending_fencing: cluster start")
+@pytest.mark.parametrize("restarted", [(), ("n1", "n2")])
+def test_node_stopped_with_running_resources_is_started(begin, restarted):
+    incident = stop_in_maintenance(begin, *restarted)
+    incident.follow("n3 is UNCLEAN.*stopped with resources still running", "cluster start")
+    assert incident.cluster.holders("a") == ["n3"]
+
+
+@follows("fencing_problems.report_pending_fencing: node clearstate")
+def test_node_stopped_with_running_resources_is_powered_off(begin):
+    incident = stop_in_maintenance(begin)
+    incident.follow("n3 is UNCLEAN.*stopped with resources", "node clearstate", first=incident.n3.power_off)
+    assert incident.cluster.holders("a") in (["n1"], ["n2"])
 
 
 @follows("fencing_problems._report_postponement: node fence")

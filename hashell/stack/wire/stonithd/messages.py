@@ -33,6 +33,8 @@ MARK = "hashell-mark"
 FIRST = "hashell-first"
 # hashell extension on a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"
+#: Beside a `RESETS_IN` of 0: a clean stop has disarmed the node's watchdog, although resources may still run there.
+DISARMED = "hashell-disarmed"
 #: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
 CONTINUES = "hashell-continues"
 #: In a greeting: the element for an outstanding `on` of a reboot. On a device in a query reply: the sender can run one.

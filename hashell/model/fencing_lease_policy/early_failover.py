@@ -27,6 +27,7 @@ _RUNNING = etree.XPath(
     "[@id=concat(../@id, '_last_0')]/.."
 )
 _STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start' and @op-status='-1']/..")
+_STOPPING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='stop' and @op-status='-1']/..")
 
 
 def find_early_failover_candidates(cib: _Element) -> Iterator[str]:
@@ -72,6 +73,11 @@ def active_histories(state: _Element) -> list[_Element]:
 def starting_histories(state: _Element) -> list[_Element]:
     """Return the `<lrm_resource>` elements in a `<node_state>` whose resources have a pending start."""
     return select_elements(_STARTING, state)
+
+
+def stopping_histories(state: _Element) -> list[_Element]:
+    """Return the `<lrm_resource>` elements in a `<node_state>` whose resources have a pending stop."""
+    return select_elements(_STOPPING, state)
 
 
 def rewrite_as_succeeded(history: _Element, task: str) -> None:

@@ -15,6 +15,7 @@ from hashell.model.fencing_lease_policy.early_failover import (
     find_early_failover_candidates,
     find_fencing_exempt,
     rewrite_as_succeeded,
+    stopping_histories,
 )
 from hashell.model.fencing_lease_policy.eligibility import coverage_of
 from hashell.model.fencing_lease_policy.overrides import Overrides
@@ -122,7 +123,7 @@ class SchedulerInputPreparer:
         own = [state for state in states if not is_true(state.get("remote_node"))]
         away = (state for state in own if state.get("id") in back or not is_member(state))
         lost = [state for state in away if state.get("id") in doubtful]
-        gone = [each for state in lost for each in active_histories(state)]
+        gone = [each for state in lost for each in active_histories(state) + stopping_histories(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
         here = {each.get("id") for state in sound for each in active_histories(state)}
         here &= (self._movable | self._exempt) if with_stateful else self._movable

@@ -223,8 +223,9 @@ def test_start_pending_on_another_node_counts_as_a_takeover() -> None:
     assert [each.get("id") for each in SchedulerInputPreparer().taken_over(root)] == ["ip"]
 
 
-def test_start_pending_on_a_lost_successor_is_recorded_as_stopped() -> None:
-    root = cib(SITE, LOST, history("ip", "start", 193, -1), history("ip"))
+@pytest.mark.parametrize("task", ["start", "stop"])
+def test_operation_pending_on_a_lost_node_is_recorded_as_a_stop_after_a_takeover(task: str) -> None:
+    root = cib(SITE, LOST, history("ip", task, 193, -1), history("ip"))
     assert SchedulerInputPreparer().prepare(root, ()) == [("1", "ip")]
     assert root.xpath("//node_state[@id='1']//*[@operation='stop' and @op-status='0' and @rc-code='0']")
 
@@ -242,6 +243,8 @@ def test_no_takeover_is_recognized_when_fencing_is_disabled() -> None:
         (LOST, history("ip"), history("ip", "stop")),
         (LOST, history("ip"), history("ip", "monitor", 7)),
         (LOST, history("ip", "stop"), history("ip")),
+        (LOST, history("ip", "stop", 193, -1), history("ip", "monitor", 7)),
+        (HERE, history("ip", "stop", 193, -1), history("ip")),
     ],
 )
 def test_history_is_kept_when_there_was_no_takeover(first: str, on_first: str, on_second: str) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import json
 import os
 import random
 import sys
@@ -191,8 +190,7 @@ class FencerDaemon(Daemon[Fencer]):
     def _load_watchdog_timeouts(self) -> dict[str, int | None]:
         """Load the nodes' watchdog timeouts that the previous fencer saved."""
         try:
-            kept = json.loads((self.settings.state_dir / _WATCHDOGS_FILE).read_text())
-            return {name: told for name, told in kept.items() if told is None or isinstance(told, int)}
+            return self_fencing.parse_timeouts((self.settings.state_dir / _WATCHDOGS_FILE).read_text())
         except (OSError, ValueError, AttributeError):
             return {}
 
@@ -201,7 +199,7 @@ class FencerDaemon(Daemon[Fencer]):
 
     async def _save_watchdog_timeouts(self, told: Mapping[str, int | None]) -> None:
         """Save the nodes' watchdog timeouts, one write at a time and in a thread because the disk may be slow."""
-        path, text = self.settings.state_dir / _WATCHDOGS_FILE, json.dumps(told) + "\n"
+        path, text = self.settings.state_dir / _WATCHDOGS_FILE, self_fencing.format_timeouts(told)
         async with self._keeping:
             try:
                 await asyncio.to_thread(write_atomically, path, text, mode=0o644)

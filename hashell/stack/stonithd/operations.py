@@ -242,6 +242,8 @@ class Operations:
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
         effects.append(LogLine("notice" if outcome.ok else "error", text, _describe_end(op, outcome)))
         effects += self._power_ons.handle_result(op, now, is_witnessed=True)
+        if outcome.ok and op.action != "on":
+            effects += self._self_fencing.record_fencing(op.target)
         effects += self._answer_op(op)
         self._note_own_fencing(op)
         effects += self._clients.notify("st_notify_fence", outcome, self._build_notification(op))

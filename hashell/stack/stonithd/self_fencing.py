@@ -10,14 +10,17 @@ is away. If saved announcements disagree, "no watchdog" wins, because it is unkn
 fencers are present, a node without a watchdog must leave the cluster.
 
 A clean stop disarms the watchdog. That is harmless if nothing runs on the node, so its announcement stays valid.
-Otherwise its fencer withdraws the announcement before it exits.
+Otherwise its fencer withdraws the announcement before it exits. The withdrawal holds until the node announces itself
+again, or is fenced in another way.
 """
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from math import inf
+from typing import TypeGuard
 
 from lxml import etree
 
@@ -45,9 +48,9 @@ METADATA = AgentMetadata(
 _KEPT = "kept"
 # Seconds for which a node may lack a watchdog among Pacemaker nodes, because sbd may still be starting.
 _WATCHDOG_GRACE = 10.0
-# Replaces the timeout of a node that may have been stopped with resources still running.
-_STOPPED = -1
-#: The result of watchdog fencing for such a node.
+# Key of the withdrawn timeouts in the state file. No node has this name.
+_WITHDRAWN = "#disarmed"
+#: The result of watchdog fencing for a node that may have been stopped with resources still running.
 NOT_RESET = replace(NO_DEVICE, reason=LEFT_RUNNING)
 
 
@@ -63,22 +66,44 @@ class MustLeave(Effect):
 class SaveWatchdogTimeouts(Effect):
     """Effect: save each node's watchdog timeout, so that the fencer still knows it after a restart.
 
-    `told` maps each node to milliseconds: 0 if it has no watchdog, -1 if a stop may have disarmed it while resources
-    were running, or None if it has announced no timeout.
+    `told` maps each node to milliseconds: 0 if it has no watchdog, or None if it has announced no timeout. If a stop
+    may have disarmed the watchdog while resources were running, the value is negative: the complement of the timeout.
     """
 
     told: Mapping[str, int | None]
 
 
+def _is_withdrawn(resets_in: int | None) -> TypeGuard[int]:
+    return resets_in is not None and resets_in < 0
+
+
+def format_timeouts(told: Mapping[str, int | None]) -> str:
+    """Return the text of the state file for `SaveWatchdogTimeouts`.
+
+    Older releases rely on every timeout other than 0, and skip an entry that is not a number. A withdrawn timeout is
+    therefore stored as 0, and its value in a separate entry.
+    """
+    withdrawn = {name: ~resets_in for name, resets_in in told.items() if _is_withdrawn(resets_in)}
+    return json.dumps({**told, **dict.fromkeys(withdrawn, 0), _WITHDRAWN: withdrawn}) + "\n"
+
+
+def parse_timeouts(text: str) -> dict[str, int | None]:
+    """Return the timeouts in the state file. Raises ValueError or AttributeError if it is damaged."""
+    saved = json.loads(text)
+    told = {name: value for name, value in saved.items() if value is None or isinstance(value, int)}
+    withdrawn = {name: ~value for name, value in saved.get(_WITHDRAWN, {}).items() if isinstance(value, int)}
+    return told | withdrawn
+
+
 def _write_timeout(element: etree._Element, resets_in: int) -> None:
     """Add a node's watchdog timeout to a greeting. Older releases read a disarmed watchdog as a missing one."""
     element.set(RESETS_IN, str(max(resets_in, 0)))
-    if resets_in == _STOPPED:
-        element.set(DISARMED, "true")
+    if _is_withdrawn(resets_in):
+        element.set(DISARMED, str(~resets_in))
 
 
 def _read_timeout(element: etree._Element) -> int:
-    return _STOPPED if element.get(DISARMED) else integer_of(element, RESETS_IN)
+    return ~integer_of(element, DISARMED) if element.get(DISARMED) else integer_of(element, RESETS_IN)
 
 
 class SelfFencing:
@@ -92,6 +117,8 @@ class SelfFencing:
     def __init__(self, local: str, before: Mapping[str, int | None], resets_in: int = 0) -> None:
         self.local = local
         self._before = dict(before)
+        if _is_withdrawn(before.get(local.lower())):  # this node has been started again
+            del self._before[local.lower()]
         self.waiting_ms = 0  # stonith-watchdog-timeout; 0 disables self-fencing
         self.have_watchdog = False  # the `have-watchdog` cluster property
         self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
@@ -134,7 +161,7 @@ class SelfFencing:
         for node in poke.iterchildren("node"):
             name, resets_in = (node.get("uname") or "").lower(), _read_timeout(node)
             if node.get(_KEPT):
-                self._before[name] = resets_in
+                self._before[name] = min(resets_in, self._before.get(name) or 0)  # a withdrawal wins
             else:
                 self._told.setdefault(name, resets_in)
         return [SaveWatchdogTimeouts(self._known)] if self._known != known else []
@@ -147,12 +174,24 @@ class SelfFencing:
         """
         known = {**self._known, self.local.lower(): self.resets_in}
         names = (name.lower() for name in left_running)
-        self._left_running = {name: _STOPPED for name in names if known.get(name, 0) != 0}
+        timeouts = {name: known[name] or 0 for name in names if known.get(name, 0) != 0}
+        self._left_running = {name: ~told for name, told in timeouts.items() if not _is_withdrawn(told)}
         return [SaveWatchdogTimeouts(self._known)] if self._left_running else []
+
+    def record_fencing(self, node: str) -> list[Effect]:
+        """End the withdrawal of a node's timeout, because the node has been fenced or confirmed to be off.
+
+        Otherwise it would block every later start of the cluster without that node.
+        """
+        told = self._known.get(node.lower())
+        if not _is_withdrawn(told):
+            return []
+        self._told[node.lower()] = ~told
+        return [SaveWatchdogTimeouts(self._known)]
 
     def is_disarmed(self, node: str) -> bool:
         """Return whether a node may have been stopped with resources still running."""
-        return self._known.get(node.lower()) == _STOPPED
+        return _is_withdrawn(self._known.get(node.lower()))
 
     @property
     def _known(self) -> dict[str, int | None]:

@@ -29,7 +29,7 @@ from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.power_on import SavePowerOns
 from hashell.stack.stonithd.reboot_detection import Process
-from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts
+from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts, format_timeouts, parse_timeouts
 from hashell.stack.stonithd.state_machine import Fencer
 
 GOOD = FenceResult(0, ExecStatus.DONE)
@@ -146,7 +146,7 @@ class Bus:
                     self.faults[node, fault.subject, fault.part] = text
                 self.log.append(f"{node} {level} {text}")
             case SaveWatchdogTimeouts(told):
-                self.kept[node] = told
+                self.kept[node] = parse_timeouts(format_timeouts(told))
             case SavePowerOns(records):
                 self.saved[node] = records
             case _:

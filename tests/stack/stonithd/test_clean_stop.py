@@ -48,3 +48,15 @@ def build_cib(runs_on, *, agent=AGENT, operation="start", **settings):
 )
 def test_only_resources_that_outlive_a_stop_count(cib, nodes):
     assert find_left_running(cib, "n1", 1_700_000_000) == nodes
+
+
+@pytest.mark.parametrize(
+    ("operation", "expected", "nodes"),
+    [("start", "down", ["n2"]), ("stop", "down", []), ("start", "member", [])],
+    ids=["stopped with a resource running", "stopped empty", "lost with its watchdog armed"],
+)
+def test_absent_peer_counts_only_if_its_clean_stop_left_a_resource_running(operation, expected, nodes):
+    cib = build_cib("n2", operation=operation, cluster="maintenance-mode=true")
+    state = cib.find("status/node_state[@id='2']")
+    state.attrib.update({"in_ccm": "false", "crmd": "offline", "join": "down", "expected": expected})
+    assert find_left_running(cib, "n1", 1_700_000_000) == nodes

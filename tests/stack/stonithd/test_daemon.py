@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -21,6 +20,7 @@ from hashell.stack.cib import daemon as cib_daemon
 from hashell.stack.effects import SendPeer
 from hashell.stack.lrmd import daemon as lrmd_daemon
 from hashell.stack.stonithd import daemon as fencer_daemon
+from hashell.stack.stonithd.self_fencing import SelfFencing, parse_timeouts
 from hashell.stack.supervisor.pacemakerd import PacemakerdService
 from hashell.stack.supervisor.state_machine import COMPLETE, STOPPING
 from hashell.stack.watchdog import self_fencing
@@ -146,7 +146,8 @@ async def test_only_a_clean_stop_that_leaves_a_resource_running_withdraws_the_wa
             await part.close()
     assert greetings[-2] == announced
     saved = settings.state_dir / "watchdogs"
-    assert (saved.exists() and json.loads(saved.read_text()).get("node2") == -1) == (announced == "0")
+    told = parse_timeouts(saved.read_text()) if saved.exists() else {}
+    assert SelfFencing("node1", told).is_disarmed("node2") == (announced == "0")
 
 
 async def test_devices_from_the_cib_fence_and_disappear_when_deleted(settings: NodeSettings, tmp_path: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 
 import pytest
@@ -11,9 +12,9 @@ from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.ring_timing import RingTiming
 from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
 from hashell.stack.stonithd.reboot_detection import Process
-from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing
+from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing, format_timeouts
 from hashell.stack.stonithd.state_machine import Fencer
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, RESETS_IN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, RESETS_IN, CallOption
 from tests.stack.stonithd.bus import GOOD, Bus, status
 
 OPTION = """<cib><configuration><crm_config><cluster_property_set id="o">
@@ -437,3 +438,35 @@ def test_older_releases_read_a_disarmed_watchdog_as_a_missing_one():
     fencing = SelfFencing("n3", {}, 5000)
     fencing.record_stop(["n3"])
     assert fencing.greeting().get(RESETS_IN) == "0"
+
+
+def test_older_releases_load_a_disarmed_watchdog_as_a_missing_one():
+    """They load the numbers in the state file, and rely on each that is not 0."""
+    bus = cluster(*NAMES)
+    stop(bus, "n3", "n3")
+    saved = json.loads(format_timeouts(bus.kept["n1"]))
+    assert {name: told for name, told in saved.items() if isinstance(told, int)} == {"n1": 5000, "n2": 5000, "n3": 0}
+
+
+def confirm(bus: Bus, node: str) -> None:
+    client = bus.client("n1")
+    bus.fence(client, node, options=int(CallOption.MANUAL_ACK))
+    bus.run()
+    assert status(bus.result(client)) == ("0", "0")
+
+
+def test_node_that_was_confirmed_to_be_off_does_not_block_the_next_start_of_the_cluster():
+    bus = cluster(*NAMES)
+    stop(bus, "n3", "n3")
+    confirm(bus, "n3")
+    start(bus, "n1", "n2")
+    assert waited(bus) == (14.0, ("0", "0"))
+
+
+def test_second_report_of_a_stopped_node_does_not_restore_its_watchdog():
+    bus = cluster(*NAMES)
+    stop(bus, "n3", "n3")
+    stop(bus, "n1", "n3")
+    stop(bus, "n2", "n3")
+    start(bus, "n1", "n2")
+    assert waited(bus)[1] == REFUSED

@@ -33,7 +33,7 @@ MARK = "hashell-mark"
 FIRST = "hashell-first"
 # hashell extension on a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"
-#: Beside a `RESETS_IN` of 0: a clean stop has disarmed the node's watchdog, although resources may still run there.
+#: Beside a `RESETS_IN` of 0: the timeout of a watchdog that a clean stop has disarmed while resources may still run.
 DISARMED = "hashell-disarmed"
 #: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
 CONTINUES = "hashell-continues"

@@ -15,8 +15,8 @@ from hashell.model.values.durations import milliseconds
 OPTIONS = ("fencing-watchdog-timeout", "stonith-watchdog-timeout")
 # The attribute and value with which a node reports that it has no watchdog although the option is set.
 ATTRIBUTE, MISSING = "#watchdog", "none"
-# The reason with which the fencer refuses to wait for a watchdog that a clean stop has disarmed.
-LEFT_RUNNING = "it may have been stopped with resources still running, and no watchdog resets a stopped node"
+# The reason with which the fencer refuses to rely on a watchdog or on sbd after a clean stop has ended them.
+LEFT_RUNNING = "it may have been stopped with resources still running, and neither sbd nor a watchdog resets it"
 # Default watchdog timeout of sbd.
 USUAL_WATCHDOG_MS = 5000
 

@@ -53,6 +53,7 @@ class FencingConfiguration:
     nodeids: dict[str, str] = field(default_factory=dict)
     waiting_ms: int = 0  # time to wait for watchdog self-fencing
     have_watchdog: bool = False
+    has_sbd_disk: bool = False  # a fence device writes to one, whichever node may use it
     self_fencing: frozenset[str] | None = None  # nodes that self-fence; None for all
     allows_power_watch: bool = False  # a silent node that is off may be excluded ahead of the token timeout
 
@@ -87,7 +88,7 @@ def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingC
         if (level := read_level(element)) is not None:
             found.levels.append(level)
     if has_fence_device(query):
-        found.allows_power_watch = _allows_power_watch(query)
+        found.allows_power_watch = not found.has_sbd_disk and _allows_power_watch(query)
         _read_devices(copy, local, wall, found)
     return found
 
@@ -104,6 +105,7 @@ def _read_nodes(query: CibQuery, found: FencingConfiguration) -> None:
 def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
     found.waiting_ms = read_watchdog_option_ms(query.options().sources())
     found.have_watchdog = query.options().flag("have-watchdog")
+    found.has_sbd_disk = any(query.agent(device).type in SBD_AGENTS for device in find_fence_primitives(query))
     found.self_fencing = find_watchdog_targets(query)
 
 
@@ -112,8 +114,7 @@ def _allows_power_watch(query: CibQuery) -> bool:
 
     A node that is excluded early may believe for long that it has quorum, so nothing may rely on that time.
     """
-    agents = {query.agent(device).type for device in find_fence_primitives(query)}
-    has_sbd = not agents.isdisjoint(SBD_AGENTS) or any(map(is_true, query.options().possible("have-watchdog")))
+    has_sbd = any(map(is_true, query.options().possible("have-watchdog")))
     if has_sbd or has_watchdog_fencing(query) or has_fabric_fencing(query) or not fences_before_recovery(query):
         return False
     overrides = Overrides(query.root)

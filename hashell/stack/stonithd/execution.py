@@ -5,6 +5,9 @@ device must succeed too. A power device runs a reboot as `off`, and leaves the `
 
 A queued action is skipped if its target has been fenced meanwhile. It still runs if an earlier device of the same
 topology level has already run. See docs/protocols/daemons.md 5.1 to 5.3.
+
+An sbd device fails for a node that was stopped with resources running. Its agent would write the message and report
+success, although sbd has stopped with the node.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from functools import partial
 
 from lxml import etree
 
+from hashell.model.query.fencing import SBD_AGENTS
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.scalars import integer_of
@@ -28,6 +32,7 @@ from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.power_on import PowerOns
 from hashell.stack.stonithd.power_state import PowerStates
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, RedundancyTracker
+from hashell.stack.stonithd.self_fencing import NOT_RESET, SelfFencing
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import TYPE, CallOption, find_data
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, FenceOp, Outcome
@@ -36,6 +41,7 @@ DEFAULT_TIMEOUT = 60
 # Seconds for which a monitor yields to an imminent fencing action. A device that ran on the lost node is started
 # elsewhere during the device query, and may handle only one action at a time.
 _YIELDS = 2.0
+_SBD_STOPPED = FenceResult(NOT_RESET.rc, NOT_RESET.status, NOT_RESET.reason)
 
 Send = Callable[[etree._Element], list[Effect]]
 
@@ -51,7 +57,9 @@ class Execution:
         nodes: NodeIds,
         power: PowerStates,
         power_ons: PowerOns,
+        self_fencing: SelfFencing,
     ) -> None:
+        self._self_fencing = self_fencing
         self._power_ons = power_ons
         self._power = power
         self._nodes = nodes
@@ -155,6 +163,8 @@ class Execution:
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
 
         def done(result: FenceResult, now: float) -> list[Effect]:
+            if result.ok and self._is_sbd_stopped(device, action, target):  # the stop has ended in the meantime
+                result = _SBD_STOPPED
             log: list[Effect] = []
             if result.ok and result.stderr.strip():
                 log.append(LogLine("warning", f"stderr of fence device {device.id}: {result.stderr.strip()[-500:]}"))
@@ -182,6 +192,10 @@ class Execution:
             wall = _advance_time(at, now).wall
             return self._power_ons.begin(reboot, device.id, self._table.local, timeout, wall)
 
+        # With SBD_STARTMODE=clean, a message in the node's slot would also prevent its next start.
+        if self._is_sbd_stopped(device, action, target):
+            return done(_SBD_STOPPED, at.now)
+
         # A node that has switched itself off could not run the `on`.
         is_split = action == "reboot" and target.lower() != self._table.local.lower() and device.splits_reboot(target)
         timeout = device.timeout(action) or _timeout(command)
@@ -207,6 +221,10 @@ class Execution:
             else None,
             on_split=switch_on_later if is_split else None,
         )
+
+    def _is_sbd_stopped(self, device: Device, action: str, target: str) -> bool:
+        """Return whether an action relies on the sbd of a node that may have been stopped with resources running."""
+        return device.agent in SBD_AGENTS and action != "on" and self._self_fencing.is_disarmed(target)
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:
         """Return the result to report without running the agent if fencing is no longer needed, otherwise None."""

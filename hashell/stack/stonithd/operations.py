@@ -53,10 +53,10 @@ class Operations:
         self._power = PowerStates(self.table, self.topology, self.history, self._ring, self.nodes)
         self._power_watch = PowerWatch(local, self._power, self.nodes)
         self._power_ons = PowerOns(self.table, self.history, self.nodes, self._build_greeting)
-        self._execution = Execution(
-            self.table, self._redundancy, self.history, self.nodes, self._power, self._power_ons
-        )
         self._self_fencing = SelfFencing(local, told, resets_in)
+        self._execution = Execution(
+            self.table, self._redundancy, self.history, self.nodes, self._power, self._power_ons, self._self_fencing
+        )
         self._members: list[str] = []
         self._clients = Callers()
         self._owned: dict[str, OwnedOperation] = {}  # by id: the operations that this fencer coordinates

@@ -11,7 +11,7 @@ fencers are present, a node without a watchdog must leave the cluster.
 
 A clean stop disarms the watchdog. That is harmless if nothing runs on the node, so its announcement stays valid.
 Otherwise its fencer withdraws the announcement before it exits. The withdrawal holds until the node announces itself
-again, or is fenced in another way.
+again, or is fenced in another way. It also applies to an sbd disk, because sbd stops with the node.
 """
 
 from __future__ import annotations
@@ -121,6 +121,7 @@ class SelfFencing:
             del self._before[local.lower()]
         self.waiting_ms = 0  # stonith-watchdog-timeout; 0 disables self-fencing
         self.have_watchdog = False  # the `have-watchdog` cluster property
+        self.has_sbd_disk = False  # a fence device relies on the target's sbd
         self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
         self.resets_in = resets_in  #: the milliseconds after which this node is reset, 0 for never
         self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
@@ -174,7 +175,9 @@ class SelfFencing:
         """
         known = {**self._known, self.local.lower(): self.resets_in}
         names = (name.lower() for name in left_running)
-        timeouts = {name: known[name] or 0 for name in names if known.get(name, 0) != 0}
+        # With a disk, sbd resets nodes that announce 0. Remote nodes are never known, as they announce nothing.
+        relied_on = {name for name, told in known.items() if told != 0 or self.has_sbd_disk}
+        timeouts = {name: known[name] or 0 for name in names if name in relied_on}
         self._left_running = {name: ~told for name, told in timeouts.items() if not _is_withdrawn(told)}
         return [SaveWatchdogTimeouts(self._known)] if self._left_running else []
 

@@ -150,6 +150,7 @@ class Fencer(Operations):
         self._configured = found.devices
         self._self_fencing.waiting_ms = found.waiting_ms
         self._self_fencing.have_watchdog = found.have_watchdog
+        self._self_fencing.has_sbd_disk = found.has_sbd_disk
         self._self_fencing.only = found.self_fencing
         removed = [name for name in self._configured_nodes if name not in found.nodeids]
         self._configured_nodes = list(found.nodeids)
@@ -183,8 +184,9 @@ class Fencer(Operations):
 
     @property
     def uses_watchdogs(self) -> bool:
-        """Whether watchdog fencing is configured, or this node has a watchdog that would allow it."""
-        return bool(self._self_fencing.waiting_ms or self._self_fencing.resets_in)
+        """Whether watchdog fencing or an sbd disk is configured, or this node has a watchdog for the former."""
+        self_fencing = self._self_fencing
+        return bool(self_fencing.waiting_ms or self_fencing.resets_in or self_fencing.has_sbd_disk)
 
     def handle_clean_stop(self, left_running: Sequence[str]) -> list[Effect]:
         """Handle the completed stop of this node, which has disarmed its watchdog.
@@ -194,7 +196,7 @@ class Fencer(Operations):
         """
         effects = self._self_fencing.record_stop(left_running)
         if effects and self.local in left_running:
-            text = "resources may still be running here; watchdog fencing of this node fails until it is started again"
+            text = "resources may still be running here; neither sbd nor a watchdog fences this node until it restarts"
             effects += [LogLine("notice", text), self._greeting()]
         return effects
 

@@ -41,6 +41,12 @@ def read(local: str = "n1", config: str = "", meta: str = "", constraints: str =
     return found
 
 
+@pytest.mark.parametrize(("agent", "has_disk"), [("fence_sbd", True), ("external/sbd", True), ("fence_x", False)])
+def test_sbd_disk_is_recognized_on_a_node_that_may_not_use_its_device(agent: str, has_disk: bool) -> None:
+    cib = parse(CIB.format(config="", meta="", constraints=BAN).replace("fence_x", agent))
+    assert read_configuration(cib, "n1", 1_700_000_000.0).has_sbd_disk == has_disk
+
+
 def test_device_parameters_are_evaluated_for_the_local_node() -> None:
     f, g = read("n1").devices
     assert (f.id, f.agent, f.params) == ("F", "fence_x", {"ip": "one", "pcmk_host_list": "n1 n2"})

@@ -6,10 +6,11 @@ Three hosts with systemd, ssh, shared disks, and watchdogs that power them off. 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import pytest
 
+from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
 from tests.lab.deploy.test_cluster_join import online, runs, shell
@@ -34,6 +35,22 @@ def active(host: Host) -> bool:
 
 def dumped(host: Host, disk: str) -> str:
     return host.run("sbd", "-d", disk, "dump").stdout
+
+
+def list_holders(hosts: Sequence[Host], resource: str) -> list[str]:
+    """Return the hosts that have the state file of a Dummy resource, whatever the cluster reports."""
+    return [host.name for host in hosts if host.run("find", "/run", "-name", f"Dummy-{resource}.state").stdout.strip()]
+
+
+def end_maintenance_without(stopped: Host, host: Host) -> None:
+    """End the maintenance through `host`, and wait until `status` reports that the stopped node is not fenced."""
+
+    def read_refusal() -> str:
+        status = " ".join(host.run("hashell", "status").stdout.split())
+        return status if LEFT_RUNNING in status else ""
+
+    host.run("crm_attribute", "--name", "maintenance-mode", "--update", "false", check=True)
+    assert f"`hashell cluster start {stopped.name}`" in wait_for("the refusal", read_refusal, 120, 1)
 
 
 def examples() -> dict[str, str]:
@@ -135,6 +152,27 @@ def test_sbd_stops_and_starts_with_the_node(hosts: list[Host]) -> None:
     shell(hosts[1], "cluster", "start", "node2")
     online(hosts[1], "node1", "node2", "node3")
     assert active(hosts[2])
+
+
+def test_resource_left_running_by_a_stop_waits_for_its_node(hosts: list[Host]) -> None:
+    """sbd stops with the node, so a message on the disk would reset nothing."""
+    shell(hosts[1], "configure", "primitive", "kept", "Dummy", "op", "monitor", "interval=10s")
+    shell(hosts[1], "configure", "location", "kept-home", "kept", "inf:", "node2")
+    wait_for("the service at home", lambda: list_holders(hosts[1:], "kept") == ["node2"], 60)
+    hosts[1].run("crm_resource", "--wait", "--timeout=60", timeout=120)
+    hosts[1].run("crm_attribute", "--name", "maintenance-mode", "--update", "true", check=True)
+    shell(hosts[1], "-y", "cluster", "stop", "node2")
+    assert not active(hosts[2])
+    end_maintenance_without(hosts[2], hosts[1])
+    assert list_holders(hosts[1:], "kept") == ["node2"]
+    assert "\tnode2\tclear" in hosts[1].run("sbd", "-d", "/dev/disk1", "list").stdout
+    shell(hosts[1], "cluster", "start", "node2")
+    online(hosts[1], "node1", "node2", "node3")
+    hosts[1].run("crm_resource", "--wait", "--timeout=60", timeout=120)
+    assert "running on: node2" in hosts[1].run("crm_resource", "-r", "kept", "-W").stdout
+    assert list_holders(hosts[1:], "kept") == ["node2"]
+    shell(hosts[1], "-F", "-w", "configure", "delete", "kept-home", "kept")
+    hosts[1].run("stonith_admin", "--history", "*", "--cleanup", "--broadcast")
 
 
 def test_a_node_without_network_is_reset_through_the_disk(hosts: list[Host]) -> None:

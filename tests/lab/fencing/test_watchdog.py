@@ -12,8 +12,9 @@ from contextlib import contextmanager
 
 import pytest
 
+from hashell.stack.stonithd.self_fencing import parse_timeouts
 from tests.lab.deploy.test_cluster_join import shell
-from tests.lab.fencing.test_sbd import active
+from tests.lab.fencing.test_sbd import active, end_maintenance_without, list_holders
 from tests.lab.harness import admin, extras, peerlab, shareddisk
 from tests.lab.harness.peerlab import HOME, Host, wait_for
 
@@ -306,6 +307,26 @@ def test_node_that_never_started_is_not_assumed_to_have_a_watchdog(lab: None) ->
         assert f"`hashell {command}`" in status(hosts[0]) and not holder(hosts[0])
         hosts[0].run("hashell", "-F", *command.split(), check=True)
         wait_for("the service", lambda: holder(hosts[0]), 30)
+
+
+def test_resource_left_running_by_a_stop_waits_for_its_node(lab: None) -> None:
+    """The stop disarms the watchdog, so waiting would reset nothing."""
+    with cluster("", sbd=False) as hosts:
+        first, stopped = hosts[0], hosts[2]
+        configure(first)
+        saved = "/var/lib/pacemaker/watchdogs"
+        wait_for("the announcement", lambda: parse_timeouts(first.read(saved) or "{}").get("node3"), 30)
+        first.run("crm_resource", "--wait", "--timeout=60", timeout=120)
+        first.run("crm_attribute", "--name", "maintenance-mode", "--update", "true", check=True)
+        stopped.run("kill", process(stopped, "hashelld"), check=True)
+        wait_for("the node has ended", lambda: not process(stopped, "hashelld"), 60)
+        end_maintenance_without(stopped, first)
+        assert list_holders(hosts, "app") == ["node3"]
+        start(stopped, sbd=False)  # these hosts have no ssh for `cluster start node3`
+        online(first, "node1 node2 node3")
+        first.run("crm_resource", "--wait", "--timeout=60", timeout=120)
+        assert holder(first) == "node3"
+        assert list_holders(hosts, "app") == ["node3"]
 
 
 @pytest.mark.parametrize("sbd", [False, True], ids=["own", "sbd"])

@@ -47,7 +47,6 @@ from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
-from hashell.stack.supervisor.state_machine import COMPLETE, PACEMAKERD
 from hashell.stack.watchdog import self_fencing as watchdog_self_fencing
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict, classify_request
@@ -58,10 +57,12 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
+from hashell.stack.wire.pacemaker.shutdown_states import COMPLETE
 from hashell.stack.wire.peers.peer_cache import Peer
 from hashell.stack.wire.stonithd import messages
 from hashell.timeouts import running_timeout
 
+_PACEMAKERD = "pacemakerd"
 _WATCHDOG_PERIOD = 2.0
 _STOP_SECONDS = 5.0  # how long a stopping fencer waits for each answer of another daemon, and for the disk
 _WATCHDOGS_FILE = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
@@ -161,8 +162,8 @@ class FencerDaemon(Daemon[Fencer]):
     async def _is_stop_complete(self) -> bool:
         """Return whether the node has completed a clean stop, the only kind of stop that disarms its watchdog."""
         replies: asyncio.Queue[etree._Element] = asyncio.Queue()
-        client = PacemakerClient(self.settings, PACEMAKERD, on_event=replies.put_nowait)
-        ping = Envelope(task="ping", reference="stop", sys_from="stonith-ng", sys_to=PACEMAKERD, t=PACEMAKERD)
+        client = PacemakerClient(self.settings, _PACEMAKERD, on_event=replies.put_nowait)
+        ping = Envelope(task="ping", reference="stop", sys_from="stonith-ng", sys_to=_PACEMAKERD, t=_PACEMAKERD)
         try:
             async with running_timeout(_STOP_SECONDS):
                 await client.connect()

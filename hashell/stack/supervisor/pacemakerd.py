@@ -25,7 +25,7 @@ from hashell.model import faults, unresponsive_daemons
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.supervisor.state_machine import COMPLETE, MEMBERSHIP, STOPPING
+from hashell.stack.supervisor.state_machine import MEMBERSHIP
 from hashell.stack.watchdog import sbd, self_fencing
 from hashell.stack.watchdog.manager import WatchdogManager
 from hashell.stack.watchdog.quorum_loss import QuorumLoss
@@ -39,6 +39,7 @@ from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
+from hashell.stack.wire.pacemaker.shutdown_states import COMPLETE, STOPPING
 
 _READY_POLL_SECONDS = 0.1
 _SBD_SECONDS = 8.0  # less than this daemon's stop timeout

@@ -29,6 +29,7 @@ from hashell.model.events import EventId
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING, Fault, FaultId
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.wire.pacemaker.shutdown_states import COMPLETE, STOPPING
 
 QUICK_DEATH_SECONDS = 20.0
 RESPAWN_LIMIT = 30
@@ -58,8 +59,6 @@ MEMBERSHIP = "membership"
 EXECUTOR = "lrmd"
 CONTROLLER = "crmd"
 PACEMAKERD = "pacemakerd"
-# Shutdown states reported to clients. In the second, no resources run here any more.
-STOPPING, COMPLETE = "shutting_down", "shutdown_complete"
 
 DAEMONS: tuple[DaemonSpec, ...] = (
     DaemonSpec(

@@ -46,6 +46,7 @@ def explain(root: etree._Element, name: str) -> str:
 def test_why_traces_a_blocked_start_to_the_node(name: str, resources: str, constraints: str) -> None:
     text = explain(build_cib(resources, constraints), name)
     assert "probed on n3" in text and "no deadline" in text and "node fence n3" in text, text
+    assert text.count("the last resort") == 1, text
     assert not any(wrong in text for wrong in ("going to be", "be monitor", "resource refresh", "an action")), text
 
 

@@ -108,7 +108,16 @@ def explain_resource(
     elif rsc.variant == Variant.GROUP:
         answers = list(_drop_repetitions(answers))
     unseen = () if case.ws.quorate else build_board(cib).unseen
-    return Explanation(resource=name, node=node_name, answers=tuple(answers), unseen=unseen)
+    return Explanation(resource=name, node=node_name, answers=tuple(_drop_last_resorts(answers)), unseen=unseen)
+
+
+def _drop_last_resorts(answers: Sequence[Answer]) -> Iterator[Answer]:
+    """Yield the answers about members or instances, without the last resorts that an earlier answer has offered."""
+    offered: set[str] = set()
+    for answer in answers:
+        new = tuple(each for each in answer.causes if each.kind != LAST_RESORT or each.text not in offered)
+        yield replace(answer, causes=new)
+        offered |= {each.text for each in new if each.kind == LAST_RESORT}
 
 
 def _drop_repetitions(answers: Sequence[Answer]) -> Iterator[Answer]:
@@ -116,8 +125,10 @@ def _drop_repetitions(answers: Sequence[Answer]) -> Iterator[Answer]:
     shown: set[tuple[str, str]] = set()
     for index, answer in enumerate(answers):
         if answer not in answers[:index]:
-            new = (each for each in answer.causes if each.kind != LAST_RESORT or (each.id, each.text) not in shown)
-            causes = (replace(c, because=tuple(b for b in c.because if (b.id, b.text) not in shown)) for c in new)
+            causes = (
+                replace(cause, because=tuple(each for each in cause.because if (each.id, each.text) not in shown))
+                for cause in answer.causes
+            )
             yield replace(answer, causes=tuple(causes))
             shown |= {(cause.id, cause.text) for cause in answer.causes}
 

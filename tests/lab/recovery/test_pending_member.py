@@ -34,10 +34,15 @@ def test_a_blocked_promotion_is_explained_until_the_controller_joins(lab: None) 
     replica = second if primary is first else first
     replica.run("pkill", "-9", "-x", "hashelld-crmd", check=True)  # the DC records the new member at the next join
     wait_for("the pending node", lambda: "node3: pending" in mon(first), 60)
+    # The replica leaves the list of current ones when its controller is killed, and returns after its monitor.
+    first.run("crm_resource", "--wait", "--timeout=30s")
+    query = ("crm_attribute", "--query", "--quiet", "--set-name", "hashell-replicas", "--name", "current-replicas-db")
+    wait_for("a current replica", lambda: replica.name in first.run(*query).stdout, 60)
     first.run("hashell", "-F", "node", "standby", primary.name, check=True)
 
     wait_for("the remedy in status", lambda: "node-pending-timeout" in first.run("hashell", "status").stdout, 60)
-    assert "controller on node3" in first.run("hashell", "why", "db").stdout
+    explanation = first.run("hashell", "why", "db").stdout
+    assert "node3 is pending" in explanation and explanation.count("the last resort") == 1, explanation
     health = first.run("hashell", "cluster", "health")
     assert health.returncode and "node-pending-timeout" in health.stdout
     assert find_primary() in (None, primary)

@@ -97,7 +97,9 @@ def test_node_that_resumes_before_its_fencing_rejoins_before_starting_anything(c
         since = uptime()
         _freeze(victim)
         try:
-            wait_for("an attempt to fence", lambda: cluster.controller.waiting(victim.number), 120)
+            # The device is asked for the power state long before the fencing.
+            wait_for("an attempt to fence", lambda: "pending" in cluster.history(survivors[0], victim.name), 120)
+            wait_for("a request at the device", lambda: cluster.controller.waiting(victim.number), 120)
             assert not cluster.begun(f"w{victim.number}", "start", since, *survivors)
         finally:
             thawed = _thaw(victim)

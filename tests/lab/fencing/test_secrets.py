@@ -36,11 +36,13 @@ def runs_web(host: Host) -> bool:
 
 
 @pytest.fixture(scope="module", autouse=True)
-def cluster(lab: None) -> Iterator[None]:
+def controller(lab: None) -> Iterator[redfish.Controller]:
+    """Create a cluster of two nodes, and yield their management controller."""
     admin.boot(4, extras.fence_layer())
     add_controller_addresses(f"{NET}.254")
     power = redfish.Power(is_on=is_on, off=lambda number: Host(number).kill(), on=lambda _: None)
     controller = redfish.Controller(f"{NET}.254", (1, 2, 3), power, HOME / "redfish")
+    controller.password = FIRST
     controller.start()
     ports = ";".join(f"node{number}:{redfish.SYSTEMS}/{number}" for number in (1, 2, 3))
     NODE1.write(
@@ -50,14 +52,12 @@ def cluster(lab: None) -> Iterator[None]:
         f'pcmk_host_map="{ports}" pcmk_monitor_action=metadata\n{WEB}location home web 100: node1\n'
         "property stonith-enabled=true stonith-action=off\n",
     )
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(redfish, "PASSWORD", FIRST)
-        try:
-            run(NODE1, "hashell cluster init -y -n office && hashell -F -w configure load update /tmp/cluster.crm")
-            run(NODE2, "hashell cluster join -y -c node1")
-            yield
-        finally:
-            controller.close()
+    try:
+        run(NODE1, "hashell cluster init -y -n office && hashell -F -w configure load update /tmp/cluster.crm")
+        run(NODE2, "hashell cluster join -y -c node1")
+        yield controller
+    finally:
+        controller.close()
 
 
 def test_stash_reaches_all_nodes_and_leaves_no_trace() -> None:
@@ -81,9 +81,9 @@ def test_failover_from_the_node_that_stashed() -> None:
     power_on(NODE1)
 
 
-def test_the_password_can_be_repaired_while_a_node_is_dead(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_password_can_be_repaired_while_a_node_is_dead(controller: redfish.Controller) -> None:
     wait_for("web back on node1", lambda: runs_web(NODE1))
-    monkeypatch.setattr(redfish, "PASSWORD", SECOND)
+    controller.password = SECOND
     NODE1.kill()
     wait_for("failed fencing", lambda: "Failed Fencing" in mon(NODE2))
     command = f"echo {SECOND} | hashell resource secret power set password"

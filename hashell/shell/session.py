@@ -251,7 +251,7 @@ class Session(Context):
         return adapt_hint_to_level(hint, self.root, self.standing, outside=self.one_line)
 
     def ask(self, question: str, default: bool = False) -> bool:
-        """Ask a yes/no question. -F and -y answer yes, -n no; without a terminal the answer is `default`."""
+        """Ask a yes/no question. -F and -y answer yes, -n and Ctrl-D no; without a terminal the answer is `default`."""
         question = question.rstrip("?")
         if self.options.yes:
             return True
@@ -265,7 +265,8 @@ class Session(Context):
         try:
             return self.answer(f"{question} (y/n)? ", ("yes", "no")) == "yes"
         except EOFError:
-            return default
+            self.out()
+            return False
 
     def insist(self, question: str) -> bool:
         """Ask the user whether to proceed despite an error, and return the answer.

@@ -146,13 +146,13 @@ async def test_the_monitor_and_the_shell_share_the_record(two: Hashell, cib_file
     assert "primitive b" not in two("configure", "show").out
 
 
-@pytest.mark.parametrize(("answer", "gone"), [("n", False), ("y", True)])
+@pytest.mark.parametrize(("answer", "gone"), [("n\r", False), ("y\r", True), ("\x04", False)])
 def test_at_a_terminal_it_asks(two: Hashell, cib_file: Path, answer: str, gone: bool) -> None:
     words = [sys.executable, "-m", "hashell.cli", "configure", "rollback"]
     terminal = Terminal(words, dict(os.environ), cib_file.parent)
     try:
         terminal.expect("Do you want to commit this (y/n)?")
-        terminal.line(answer)
+        terminal.send(answer)
         terminal.end()
     finally:
         terminal.close()

@@ -368,6 +368,11 @@ class Workspace:
 
     # -- commit --------------------------------------------------------------------------------------------
 
+    def require_committable(self) -> None:
+        """Raise HashellError, as a commit would, if the working copy has errors that nothing overrides."""
+        if self.incomplete or (not self._is_restricted_by_acls() and self.faults()[0]):
+            self._approve(force=False)
+
     def begin_commit(self, *, force: bool, known: Collection[Diagnostic], shown: Element | None) -> bool:
         """Validate the pending changes for a commit, and return whether there are any. Raises HashellError.
 

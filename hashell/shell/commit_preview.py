@@ -40,11 +40,13 @@ def preview_if_disruptive(session: Session, *, replace: bool = False) -> bool:
     """Print the actions that a commit would cause if they interrupt a resource or fence a node.
 
     Returns whether anything was printed. Nothing is printed if the user has just seen the same actions. Raises
-    HashellError if the commit conflicts with the current CIB.
+    HashellError if the commit conflicts with the current CIB or, in an interactive shell, is certain to be refused.
     """
     plan = _compute_plan(session, session.workspace.outcome(replace=replace))
     if plan is None or not (plan.disturbed or plan.fencing) or session.workspace.knows(plan):
         return False
+    if session.interactive:
+        session.workspace.require_committable()
     print_plan(session, plan, replace=replace)
     if session.interactive:  # the user is about to be asked
         warn_of_unfit_hosts(session, session.workspace.present(), session.workspace.outcome(replace=replace))

@@ -65,6 +65,18 @@ def test_what_runs_by_now_is_not_moved_unasked(
     assert "moves 1" in capsys.readouterr().out
 
 
+def test_an_invalid_change_is_refused_before_the_question(
+    opened: Callable[[], Type], cib_file: Path, asked: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    typed = opened()
+    let_run(cib_file, p="node1")
+    typed("location mistyped q inf: node2")
+    capsys.readouterr()
+    assert typed("commit") != ExitCode.OK
+    assert not asked and 'id="off"' not in cib_file.read_text()
+    assert "mistyped" in capsys.readouterr().err
+
+
 def test_hosts_are_checked_before_the_question(
     opened: Callable[[], Type], cib_file: Path, asked: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

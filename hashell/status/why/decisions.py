@@ -14,6 +14,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.query import CibQuery
 from hashell.model.text.node_names import unknown_node_hint
+from hashell.model.text.spelling import closest_match
 from hashell.model.values.dates import DateTime
 from hashell.stack.pengine import (
     INF,
@@ -128,10 +129,10 @@ class SchedulerDecisions(ABC):
                 for rsc in top.walk():
                     if name in (rsc.xml_id(), rsc.display_id()):
                         return self.collective(rsc) or rsc
-            known = ", ".join(top.id for top in self.ws.resources) or "none"
-            raise HashellError(
-                ChangeImpossible(message=f"there is no resource '{name}'", hint=f"the resources are: {known}")
-            )
+            known = dict.fromkeys(rsc.xml_id() for top in self.ws.resources for rsc in top.walk())
+            near = closest_match(name, known)
+            hint = f"did you mean {near}?" if near else f"the resources are: {', '.join(known) or 'none'}"
+            raise HashellError(ChangeImpossible(message=f"there is no resource '{name}'", hint=hint))
         # All instances share the cloned resource's name, so explain the whole clone rather than the first instance.
         copies = found.parent is not None and found.parent.variant == Variant.CLONE and found.parent.parent is None
         return found.parent if copies and found.parent is not None and name == found.xml_id() else found

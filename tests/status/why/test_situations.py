@@ -132,6 +132,13 @@ def test_unknown_resource_or_node_is_refused(ask: str, said: str) -> None:
     assert said in str(caught.value.diagnostics[0])
 
 
+@pytest.mark.parametrize("name", ["addresss", "zzz"])
+def test_hint_for_an_unknown_resource_includes_group_members(name: str) -> None:
+    with pytest.raises(HashellError) as caught:
+        explained(Situation("unknown", cib(f'<group id="web">{primitive("address")}</group>'), name))
+    assert "address" in caught.value.diagnostics[0].hint
+
+
 def test_resource_taken_over_before_fencing_is_reported_as_running() -> None:
     both = state(1, ran("web"), online=False) + state(2, ran("web"))
     text = cib(primitive("web") + FENCE, states=both, config=options(stonith_enabled="true"))

@@ -1,7 +1,7 @@
 """`make bench`: run every benchmark, and print tables that compare hashell with Corosync, Pacemaker or crmsh.
 
-Benchmarks that need those programs (root and peerlab) are skipped with a message where they cannot run. The comparisons
-are saved in figures/, from which `make pages` copies them into docs/reference/benchmarks.md and the README.
+Benchmarks that need those programs (root and peerlab) are skipped with a message where they cannot run. A benchmark
+that has a file in figures/ updates it, and `make pages` copies those into docs/reference/benchmarks.md and the README.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from tests.benchmarks import (
     web,
     wire,
 )
-from tests.benchmarks.figures import kept
+from tests.benchmarks.figures import HERE, kept
 from tests.lab.harness import peerlab
 
 
@@ -60,7 +60,7 @@ def main() -> int:
         "power_loss": power_loss.main,
         "two_links": two_links.main,
         "node_stalls": node_stalls.main,
-        "service_crash": lambda _runs: service_crash.main(),
+        "service_crash": service_crash.main,
         "waiting_client": waiting_client.main,
         "postgresql": postgresql.main,
         "storage": lambda _runs: storage.main(),
@@ -75,7 +75,8 @@ def main() -> int:
     chosen = [options.only] if options.only else list(benchmarks)
     codes = []
     for name in chosen:
-        with kept("" if peerlab.missing() else name):
+        is_saved = (HERE / f"{name}.txt").exists() and not peerlab.missing()
+        with kept(name if is_saved else ""):
             codes.append(int(benchmarks[name](options.runs) or 0))
     return max(codes)
 

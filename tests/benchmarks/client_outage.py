@@ -1,17 +1,17 @@
 """The outage that a polling client sees after a stall, a dropout or a power loss, beside Pacemaker and keepalived.
 
-hashell runs with token 300, and with the opt-in 150. Pacemaker runs with Corosync's default of 3000, and keepalived
-with 0.1 s advertisements. tools/pages/outagechart.py draws the table.
+hashell runs with token 300, and with the opt-in 150. Pacemaker runs with Corosync's default of 3000, and with 300.
+keepalived advertises every 0.1 s. tools/pages/outagechart.py draws the table.
 """
 
 from __future__ import annotations
 
-import statistics
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import product
 
 from tests.lab.harness import extras, peerlab, stalls, web_service
 from tests.lab.harness.fencing import is_on
@@ -19,8 +19,7 @@ from tests.lab.harness.peerlab import Host, LabError, wait_for
 from tests.lab.harness.web_service import ADDRESS, NGINX, WARM, Ring, WebServiceLab
 
 _VISITS = peerlab.HOME / "visits"
-_STALL_SECONDS = 2.0
-_DROPOUT_SECONDS = (0.5, 1.0, 2.0, 4.0)
+_FAULT_SECONDS = 2.0  # of a stall and of a dropout
 _DEFAULT_TOKEN_MS, _COROSYNC_TOKEN_MS = 300, 3000
 #: The opt-in profile in docs/operate/fast-failover.md.
 _SHORT_TOKEN = Ring("knet", 150, ("join: 30", "token_retransmits_before_loss_const: 2"))
@@ -28,7 +27,11 @@ _CALM_SECONDS = 5.0  # before a fault, so that failover plans are ready
 _OBSERVED_SECONDS = 20.0  # after a stall or a dropout, to include late restarts and fencing
 _ANSWER_SECONDS = 30.0  # the longest further wait for keepalived
 _ADVERT_SECONDS = 0.1
-_KEEPALIVED_CONF = """vrrp_instance web {{
+# Without the global setting, the client's ARP cache can name the wrong host after several have held the address.
+_KEEPALIVED_CONF = """global_defs {{
+    vrrp_higher_prio_send_advert true
+}}
+vrrp_instance web {{
     version 3
     interface eth0
     virtual_router_id 7
@@ -49,6 +52,9 @@ class Outage:
     power_cycles: int  #: requests that reached the fence device
     restarts: int | None  #: of the web servers; None after a power loss, which always restarts one
     has_ended: bool = True  #: False if the client still had no answer, so that `seconds` is a lower bound
+
+
+_Results = dict[str, dict[str, list[Outage]]]  # by stack and fault
 
 
 class _NoAnswer(LabError):
@@ -111,37 +117,40 @@ def main(runs: int) -> int:
     if why := peerlab.missing():
         print(f"skipped the client outage benchmark: {why}")
         return 0
-    with WebServiceLab.up(Ring("knet", _DEFAULT_TOKEN_MS), WARM) as lab:
-        hashell = _measure_faults("hashell", _Cluster(lab), runs)
-    with WebServiceLab.up(_SHORT_TOKEN, WARM) as lab:
-        hashell[f"power loss, token {_SHORT_TOKEN.token}"] = _measure_power_loss(_Cluster(lab), runs)
+    default, corosync = Ring("knet", _DEFAULT_TOKEN_MS), Ring("knet", _COROSYNC_TOKEN_MS)
+    results: _Results = {}
+    for name, ring, real in (("hashell", default, False), ("Pacemaker", corosync, True)):
+        with WebServiceLab.up(ring, WARM, real=real) as lab:
+            results[name] = _measure_faults(name, _Cluster(lab), runs)
     with _start_keepalived() as hosts:
-        keepalived = _measure_faults("keepalived", hosts, runs)
-    with WebServiceLab.up(Ring("knet", _COROSYNC_TOKEN_MS), WARM, real=True) as lab:
-        pacemaker = _measure_faults("Pacemaker", _Cluster(lab), runs)
-    print(f"\nlongest gap between answers, in seconds; stalls and dropouts once, losses as the median of {runs}")
-    print(format_table({"hashell": hashell, "Pacemaker": pacemaker, "keepalived": keepalived}))
+        results["keepalived"] = _measure_faults("keepalived", hosts, runs)
+    for name, ring, real in (("hashell", _SHORT_TOKEN, False), ("Pacemaker", default, True)):
+        with WebServiceLab.up(ring, WARM, real=real) as lab:
+            results[f"{name}, token {ring.token}"] = {"power loss": _measure_power_losses(_Cluster(lab), runs)}
+    print(f"\n{format_table(results)}")
     print(f"load average {web_service.load():.1f}")
     return 0
 
 
-def format_table(results: dict[str, dict[str, Outage]]) -> str:
-    """Return a row for each fault of the first stack, with three columns for each stack."""
+def format_table(results: _Results) -> str:
+    """Return a row for each fault and stack."""
 
-    def format_cells(outage: Outage | None) -> str:
-        if outage is None:
-            return f"{'-':>8}{'-':>7}{'-':>9}"
-        gap = f"{outage.seconds:.2f}" if outage.has_ended else f">{outage.seconds:.2f}"
-        return f"{gap:>8}{outage.power_cycles:7}{'-' if outage.restarts is None else outage.restarts:>9}"
+    def format_gap(outage: Outage) -> str:
+        return f"{outage.seconds:.2f}" if outage.has_ended else f">{outage.seconds:.2f}"
 
-    lines = [f"{'':<26}" + "".join(f"{stack:<24}" for stack in results).rstrip()]
-    lines.append(f"{'':<21}" + f"{'gap':>8}{'fenced':>7}{'restarts':>9}" * len(results))
-    for fault in next(iter(results.values())):
-        lines.append(f"{fault:<21}" + "".join(format_cells(outages.get(fault)) for outages in results.values()))
+    row = "{:<33}{:>8}{:>8}{:>8}{:>6}{:>8}{:>10}".format
+    lines = ["longest gap between answers, in seconds; fencings and restarts in all runs"]
+    lines.append(row("", "median", "best", "worst", "runs", "fenced", "restarts"))
+    for fault, stack in product(next(iter(results.values())), results):
+        if outages := sorted(results[stack].get(fault, ()), key=lambda outage: outage.seconds):
+            gaps = map(format_gap, (outages[len(outages) // 2], outages[0], outages[-1]))
+            fenced = sum(outage.power_cycles for outage in outages)
+            restarts = "-" if outages[0].restarts is None else sum(outage.restarts for outage in outages)
+            lines.append(row(f"{fault}, {stack}", *gaps, len(outages), fenced, restarts))
     return "\n".join(lines)
 
 
-def _measure_faults(name: str, stack: _Cluster | _Keepalived, runs: int) -> dict[str, Outage]:
+def _measure_faults(name: str, stack: _Cluster | _Keepalived, runs: int) -> dict[str, list[Outage]]:
     def stall(seconds: float) -> None:
         with stalls.freeze(stack.active()):
             time.sleep(seconds)
@@ -149,17 +158,19 @@ def _measure_faults(name: str, stack: _Cluster | _Keepalived, runs: int) -> dict
     def drop_out(seconds: float) -> None:
         web_service.drop_out(stack.hosts, seconds)
 
-    outages = {f"{_STALL_SECONDS} s stall": _measure_interruption(stack, stall, _STALL_SECONDS)}
-    for seconds in _DROPOUT_SECONDS:
-        outages[f"{seconds} s dropout"] = _measure_interruption(stack, drop_out, seconds)
-    outages["power loss"] = _measure_power_loss(stack, runs)
+    outages = {}
+    for title, fault in {"stall": stall, "dropout": drop_out}.items():
+        outages[title] = [_measure_interruption(stack, fault, _FAULT_SECONDS, run / runs) for run in range(runs)]
+    outages["power loss"] = _measure_power_losses(stack, runs)
     print(f"  measured {name}", flush=True)
     return outages
 
 
-def _measure_interruption(stack: _Cluster | _Keepalived, fault: Callable[[float], None], seconds: float) -> Outage:
+def _measure_interruption(
+    stack: _Cluster | _Keepalived, fault: Callable[[float], None], seconds: float, phase: float = 0.0
+) -> Outage:
     stack.restore()
-    time.sleep(_CALM_SECONDS)
+    time.sleep(_CALM_SECONDS + phase * _ADVERT_SECONDS)
     servers = [host.read("/run/nginx.pid") for host in stack.hosts]
     began, cycles = time.monotonic(), stack.count_power_cycles()
     fault(seconds)
@@ -178,17 +189,17 @@ def _measure_interruption(stack: _Cluster | _Keepalived, fault: Callable[[float]
     return outage
 
 
-def _measure_power_loss(stack: _Cluster | _Keepalived, runs: int) -> Outage:
-    gaps, cycles = [], []
+def _measure_power_losses(stack: _Cluster | _Keepalived, runs: int) -> list[Outage]:
+    outages = []
     stack.restore()
     for run in range(runs):
-        time.sleep(_CALM_SECONDS + run / runs * _ADVERT_SECONDS)  # keepalived's gap depends on its last advertisement
+        time.sleep(_CALM_SECONDS + run / runs * _ADVERT_SECONDS)
         before = stack.count_power_cycles()
-        gaps.append(stack.lose_active())
+        gap = stack.lose_active()
         stack.restore()
-        cycles.append(stack.count_power_cycles() - before)
-        print(f"  power loss: {gaps[-1]:.2f} s, {cycles[-1]} power cycles", flush=True)
-    return Outage(statistics.median(gaps), statistics.median_high(cycles), None)
+        outages.append(Outage(gap, stack.count_power_cycles() - before, None))
+        print(f"  power loss: {outages[-1]}", flush=True)
+    return outages
 
 
 @contextmanager

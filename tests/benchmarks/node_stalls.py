@@ -59,7 +59,6 @@ def main(runs: int, stacks: Collection[str] = _STACKS) -> int:
         return 0
     results = {stack: _measure(stack, runs) if stack in stacks else _Results() for stack in _STACKS}
     print("\n".join(_format_stalls(results["hashell"], results["pacemaker"])))
-    print("\n".join(_format_summary(*results.values())))
     print("\n".join(_format_losses(*results.values())))
     return 0
 
@@ -135,19 +134,23 @@ def _describe(outcome: Outcome) -> str:
 
 
 def _format_stalls(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
-    def format_cells(outcome: Outcome | None) -> str:
-        if outcome is None:
-            return f"{'-':>7}{'':30}"
-        counts = f"{outcome.fencings:7}{outcome.restarts:9}"
-        return f"{outcome.free_gap:7.2f}{outcome.tied_gap:7.2f}{counts}{outcome.load:7.1f}"
+    def format_worst(results: _Results, role: _Role) -> tuple[str, str]:
+        outcomes = [(seconds, each) for (victim, _, seconds), each in results.stalls.items() if victim is role]
+        if not outcomes:
+            return "-", "-"
+        free = max(each.free_gap for _, each in outcomes)
+        # The tied address is down for as long as its own node stalls.
+        tied = max(each.tied_gap - (0 if role is _Role.STANDBY else seconds) for seconds, each in outcomes)
+        return f"{free:.2f}", f"{tied:.2f}"
 
-    header = f"{'free':>7}{'tied':>7}{'fenced':>7}{'restarts':>9}{'load':>7}"
-    yield "\nstall of one node, once each; longest gap between answers at the free and the tied address, in seconds"
-    yield f"{'stack':<26}{'hashell':<40}Pacemaker"
-    yield f"{'':<23}{header}   {header}"
-    for key in product(_Role, _FAULTS, _STALL_SECONDS):
-        cells = "   ".join(format_cells(results.stalls.get(key)) for results in (hashell, pacemaker))
-        yield f"{'{}, {} {} s'.format(*key):<23}{cells}".rstrip()
+    row = "{:<22}{:>13}{:>13}{:>16}{:>16}".format
+    count, lengths = len(_FAULTS) * len(_STALL_SECONDS), f"{min(_STALL_SECONDS)} to {max(_STALL_SECONDS)} s"
+    yield f"\nworst gap in {count} stalls of {lengths}, in seconds; at the tied address, beyond its node's stall"
+    yield row("stalled node", "hashell free", "hashell tied", "Pacemaker free", "Pacemaker tied")
+    for role in _Role:
+        yield row(role, *format_worst(hashell, role), *format_worst(pacemaker, role))
+    disruptions = [results.disruptions if results.stalls else "-" for results in (hashell, pacemaker)]
+    yield "fencings, restarts and demotions: {} on hashell, {} on Pacemaker".format(*disruptions)
 
 
 def _format_losses(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
@@ -164,20 +167,6 @@ def _format_losses(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
             gaps = "".join(f"{statistics.median(values):7.2f}{max(values):7.2f}" for values in (free, tied))
             fencings, load = sum(each.fencings for each in outcomes), statistics.fmean(each.load for each in outcomes)
             yield f"{name:<28}{len(outcomes):7}{gaps}{fencings:7}{load:7.1f}"
-
-
-def _format_summary(hashell: _Results, pacemaker: _Results) -> Iterator[str]:
-    def summarize(results: _Results) -> tuple[str, str, str]:
-        if not results.stalls:
-            return "-", "-", "-"
-        free = max(each.free_gap for each in results.stalls.values())
-        tied = max(each.tied_gap - seconds for (_, _, seconds), each in results.stalls.items())
-        return str(results.disruptions), f"{free:.2f}", f"{tied:.2f}"
-
-    titles = ("fencings, restarts and demotions", "worst gap, free address", "worst gap beyond the stall, tied address")
-    yield f"\n{'all stalls':<44}{'hashell':>8}{'Pacemaker':>11}"
-    for title, own, peer in zip(titles, summarize(hashell), summarize(pacemaker), strict=True):
-        yield f"{title:<44}{own:>8}{peer:>11}"
 
 
 if __name__ == "__main__":

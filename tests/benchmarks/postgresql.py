@@ -1,8 +1,8 @@
 """How long PostgreSQL commits stop after a killed server and after a power loss, beside Pacemaker and Patroni.
 
-Each stack has one cluster under the write checker. Its server is killed once per run, and finally its primary loses
-power. To measure some rows only, without updating the figures:
-python -m tests.benchmarks.postgresql hashell "former recipe" --fault "process killed" --runs 5
+Each run builds a cluster under the write checker, kills its primary's server, and then cuts that node's power. The
+runs' faults are spread evenly over the interval of the stack's checks. To measure some rows only, without updating the
+figures: python -m tests.benchmarks.postgresql hashell --fault "process killed" --runs 5
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from itertools import product
 from math import inf
 from pathlib import Path
 
-from tests.lab.databases.stacks import FormerRecipe, Hashell, Pacemaker, Patroni, Stack
+from tests.lab.databases.stacks import CHECK_SECONDS, Hashell, Pacemaker, Patroni, Stack
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.peerlab import PEERLAB, Host, LabError, wait_for
 from tests.writecheck.client import Client
@@ -28,7 +28,7 @@ from tests.writecheck.databases import PostgresqlStore
 from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import find_data_violations, find_violations
 
-_STACKS = {stack.name: stack for stack in (Hashell, FormerRecipe, Pacemaker, Patroni)}
+_STACKS = {stack.name: stack for stack in (Hashell, Pacemaker, Patroni)}
 _CLIENT_SCRIPT = Path(__file__).parents[1] / "writecheck/libpq_client.py"
 _KILLED, _POWER_LOSS = "process killed", "power loss"
 _FAULTS = (_KILLED, _POWER_LOSS)
@@ -36,8 +36,6 @@ _FAULTS = (_KILLED, _POWER_LOSS)
 _CAP_SECONDS = 90.0
 #: How long a connection must commit to end an outage. A recovered server may be restarted once more.
 _STEADY_SECONDS = 10.0
-#: The runs' faults are spread over this time, which is Patroni's loop and twice PAF's monitor interval.
-_CYCLE_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -116,6 +114,7 @@ class _Run:
         primary = self._stack.wait_until_ready()
         ready = time.monotonic()
         wait_for("a connected client", lambda: any(each.sent > ready for each in self._client.list_current()), 30)
+        self._stack.wait_for_check(primary)
         time.sleep(delay)
         return primary
 
@@ -144,17 +143,21 @@ class _Run:
 
 
 def main(runs: int = 5, stacks: Collection[str] = tuple(_STACKS), faults: Collection[str] = _FAULTS) -> int:
-    """Measure the faults on each of the stacks, and print the table. `runs` is how often the server is killed."""
+    """Measure the faults on each of the stacks, and print the table."""
     if why := peerlab.missing():
         print(f"skipped the PostgreSQL benchmark: {why}")
         return 0
-    results = {name: _measure(_STACKS[name], runs, faults) for name in stacks}
+    results: _Results = {name: {} for name in stacks}
+    for name, run in product(stacks, range(runs)):
+        for fault, outage in _measure(_STACKS[name], (run + 0.5) / runs * CHECK_SECONDS, faults).items():
+            print(f"  {name}, {fault}: {outage}", flush=True)
+            results[name].setdefault(fault, []).append(outage)
     print("\n".join(_format_outages(results)))
     return 0
 
 
-def _measure(kind: type[Stack], runs: int, faults: Collection[str]) -> dict[str, list[_Outage]]:
-    outages: dict[str, list[_Outage]] = {}
+def _measure(kind: type[Stack], delay: float, faults: Collection[str]) -> dict[str, _Outage]:
+    """Build a cluster, and inject each fault `delay` seconds after a check of the primary."""
     try:
         with redirect_stdout(sys.stderr), kind.start() as stack:  # The recipe's commands are not part of the figure.
             primary = stack.wait_until_ready()
@@ -165,16 +168,10 @@ def _measure(kind: type[Stack], runs: int, faults: Collection[str]) -> dict[str,
             nodes = [host.name for host in stack.hosts]
             with closing(store), Client(store, nodes) as checker, _LibpqClient.start(stack) as client:
                 run = _Run(stack, store, checker, client)
-                if _KILLED in faults:
-                    outages[_KILLED] = [run.kill_server((each + 0.5) / runs * _CYCLE_SECONDS) for each in range(runs)]
-                if _POWER_LOSS in faults and kind is not FormerRecipe:  # The recipes differ only after a crash.
-                    outages[_POWER_LOSS] = [run.cut_power(_CYCLE_SECONDS / 2)]
+                injections = {_KILLED: run.kill_server, _POWER_LOSS: run.cut_power}
+                return {fault: inject(delay) for fault, inject in injections.items() if fault in faults}
     finally:
         peerlab.down()
-    for fault, series in outages.items():
-        for outage in series:
-            print(f"  {kind.name}, {fault}: {outage}", flush=True)
-    return outages
 
 
 _Results = dict[str, dict[str, list[_Outage]]]
@@ -205,7 +202,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("stacks", nargs="+", choices=list(_STACKS))
     parser.add_argument("--fault", action="append", choices=_FAULTS)
-    parser.add_argument("--runs", type=int, default=5, help="how often the server is killed (default 5)")
+    parser.add_argument("--runs", type=int, default=5, help="runs of each fault (default 5)")
     options = parser.parse_args()
     if options.runs < 1:
         parser.error("--runs must be at least 1")

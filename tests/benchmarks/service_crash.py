@@ -67,21 +67,23 @@ _CASES = (
 )
 
 
-def main(runs: int = 4) -> int:
+def main(runs: int) -> int:
     """Measure `runs` faults of each case on both stacks, and print the table. Each run takes about a minute."""
     if why := peerlab.missing():
         print(f"skipped the service crash benchmark: {why}")
         return 0
     hashell, pacemaker = _measure_stack(runs, real=False), _measure_stack(runs, real=True)
-    print(f"\noutage of a connected client, in seconds; mean and worst of {runs} faults; monitors every {_INTERVAL} s")
-    print(f"{'':<26}{'hashell':>8}{'worst':>7}{'Pacemaker':>11}{'worst':>7}{'ratio':>7}")
+    print(f"\noutage of a connected client, in seconds; median (range) of {runs} faults; monitors every {_INTERVAL} s")
+    row = "{:<26}{:>20}{:>22}".format
+    print(row("", "hashell", "Pacemaker"))
     for case in _CASES:
-        ours, theirs = hashell[case], pacemaker[case]
-        ratio = statistics.mean(ours) / statistics.mean(theirs)
-        cells = f"{statistics.mean(ours):8.2f}{max(ours):7.2f}{statistics.mean(theirs):11.2f}{max(theirs):7.2f}"
-        print(f"{case.title:<26}{cells}{ratio:7.2f}")
+        print(row(case.title, _format_range(hashell[case]), _format_range(pacemaker[case])))
     print(f"load average {web_service.load():.1f}")
     return 0
+
+
+def _format_range(seconds: list[float]) -> str:
+    return f"{statistics.median(seconds):.2f} ({min(seconds):.2f}-{max(seconds):.2f})"
 
 
 def _measure_stack(runs: int, *, real: bool) -> dict[_Case, list[float]]:

@@ -18,7 +18,9 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import astuple, dataclass, replace
 from datetime import datetime
 from itertools import pairwise, product
+from math import ceil
 
+from hashell.model.ring_timing import RingTiming, compute_fencing_time
 from tests.support.patience import wait_until
 from tests.vm.clusters import ClusterCache, find_missing, open_clusters
 from tests.vm.guests import PORT
@@ -39,6 +41,11 @@ _FAULTS = {
 _FAULT_NAMES = ("standby", "move", "power loss")
 _REPEATED = ("drbd", "power loss")
 _TOKEN_MS = 3000  # Corosync's default
+_DELAY_SECONDS = 10  # as in the fencing recipe
+_FENCING_SECONDS = 20  # a third of the default stonith-timeout, and the fence agents' own default power_timeout
+_RING = RingTiming(token=_TOKEN_MS / 1000, consensus=1.2 * _TOKEN_MS / 1000)
+#: The shortest timeout of drbd-utils' handler with which an isolated primary is fenced before it writes alone.
+_HANDLER_SECONDS = ceil(compute_fencing_time(_RING, 0, _DELAY_SECONDS + _FENCING_SECONDS))
 _INTERVAL = 0.25
 _CLOSED_PORT = 9
 _HANDLER = re.compile(r"^(\S+) .*helper command: \S+ fence-peer \S+( exit code)?", re.MULTILINE)
@@ -55,7 +62,6 @@ class _Outcome:
     service: float  #: the longest pause of clients that write through both nodes directly, or 0 if there are none
     detection: float  #: after a power loss, until the node was fenced and DRBD had noticed the loss
     handler: float
-    fenced: float  #: after a power loss, until the node was fenced
 
 
 _Results = dict[tuple[str, str, str], list[_Outcome]]
@@ -79,14 +85,18 @@ def main(
             for fault, outcome in _measure(clusters, workload, stack, series) if series else ():
                 print(f"  {workload}, {fault}, {stack}: {outcome}", flush=True)
                 results.setdefault((workload, fault, stack), []).append(outcome)
-    print(*_format_table(results), *_format_ranges(results), sep="\n")
+    print(*_format_table(results), sep="\n")
     return 0
 
 
 def _measure(clusters: ClusterCache, name: str, stack: str, faults: list[str]) -> Iterator[tuple[str, _Outcome]]:
     workload = _WORKLOADS[name] if stack == "hashell" else _WORKLOADS[name].with_drbd_utils_handler()
     pair = clusters.create_pair(workload, _TOKEN_MS, _STACKS[stack])
-    pair.run("hashell resource param power set pcmk_delay_base 10s")  # as in the fencing recipe
+    pair.run(f"hashell resource param power set pcmk_delay_base {_DELAY_SECONDS}s")
+    pair.run(f"hashell configure property stonith-timeout={_FENCING_SECONDS}s")
+    if stack == "Pacemaker":
+        for node in NODES:
+            pair.set_handler_timeouts(_HANDLER_SECONDS, node)
     pair.wait_until_idle()
     with ExitStack() as stack_of_clients:
         trial = stack_of_clients.enter_context(open_trial(pair, _INTERVAL))
@@ -127,14 +137,13 @@ def _measure_fault(trial: Trial, fault: Callable[[Trial], None], client: Client,
         times = (datetime.fromisoformat(found[1]).timestamp() + offset for found in pattern.finditer(journal))
         return [each for each in times if start < each < resumed]
 
-    calls, detection, fenced = list_times(_HANDLER), 0.0, 0.0
+    calls, detection = list_times(_HANDLER), 0.0
     if fault is Trial.lose_power:
         failover = trial.failovers[-1]
         detection = max([failover.fenced, *list_times(_DISCONNECTION)]) - failover.injected
-        fenced = failover.fenced - failover.injected
     handler = sum(end - begin for begin, end in zip(calls[::2], calls[1::2], strict=True))
     service = 0.0 if client is trial.client else service
-    return _Outcome(resumed - paused, resumed - address, service, detection, handler, fenced)
+    return _Outcome(resumed - paused, resumed - address, service, detection, handler)
 
 
 def _wait_for_write(client: Client) -> None:
@@ -186,32 +195,15 @@ def _poll_address(pair: Pair) -> Iterator[list[float]]:
 
 
 def _format_table(series: _Results) -> Iterator[str]:
-    results = {row: _Outcome(*map(statistics.median, zip(*map(astuple, runs)))) for row, runs in series.items()}
-    yield "two virtual machines; seconds, as the median where the next table has the row, and else once"
-    yield f"{'':30}{'client':>8}{'ratio':>7}{'after address':>15}{'service':>9}{'detection':>11}{'handler':>9}"
-    for (workload, fault, stack), outcome in sorted(results.items(), key=lambda row: row[0][:2]):
-        peer = results.get((workload, fault, "Pacemaker"))
-        ratio = f"{outcome.client / peer.client:.2f}" if peer else "-"
-        service, detection, handler = (
-            f"{seconds:.1f}" if seconds else "-" for seconds in (outcome.service, outcome.detection, outcome.handler)
-        )
-        name = f"{workload.upper()}, {fault}, {stack}"
-        yield (
-            f"{name:30}{outcome.client:8.1f}{ratio:>7}{outcome.after_address:15.1f}{service:>9}{detection:>11}{handler:>9}"
-        )
-
-
-def _format_ranges(results: _Results) -> Iterator[str]:
-    def describe(values: list[float]) -> str:
-        return f"{statistics.median(values):.1f} ({min(values):.1f}-{max(values):.1f})"
-
-    rows = {stack: runs for (workload, fault, stack), runs in results.items() if (workload, fault) == _REPEATED}
-    if rows:
-        yield "\nDRBD's power loss; seconds, as the median and range"
-        yield f"{'':12}{'runs':>5}{'fenced':>22}{'detection':>22}{'client':>22}"
-    for stack, runs in rows.items():
-        columns = zip(*((run.fenced, run.detection, run.client) for run in runs))
-        yield f"{stack:12}{len(runs):5}" + "".join(f"{describe(list(values)):>22}" for values in columns)
+    row = "{:<30}{:>7}{:>7}{:>7}{:>6}{:>15}{:>9}{:>11}{:>9}".format
+    yield f"two virtual machines; seconds, as medians; drbd-utils' handler has a timeout of {_HANDLER_SECONDS} s"
+    yield row("", "client", "best", "worst", "runs", "after address", "service", "detection", "handler")
+    for (workload, fault, stack), runs in sorted(series.items(), key=lambda item: item[0][:2]):
+        median = _Outcome(*map(statistics.median, zip(*map(astuple, runs))))
+        pauses = [run.client for run in runs]
+        client = (f"{seconds:.1f}" for seconds in (median.client, min(pauses), max(pauses)))
+        parts = (f"{seconds:.1f}" if seconds else "-" for seconds in (median.service, median.detection, median.handler))
+        yield row(f"{workload.upper()}, {fault}, {stack}", *client, len(runs), f"{median.after_address:.1f}", *parts)
 
 
 if __name__ == "__main__":

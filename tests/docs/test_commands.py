@@ -73,7 +73,8 @@ def test_every_command_block_is_run_by_a_test() -> None:
     for page in PAGES:
         text = (REPO / page).read_text(encoding="utf-8")
         for block in re.finditer(r"^```(\w*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
-            if block[1] == "console" or not block[1] and page not in TYPED:
+            is_typed = page in TYPED and (not block[1] or block[2].startswith("hashell("))
+            if block[1] in ("console", "") and not is_typed:
                 needing_hosts.add((page, text.count("\n", 0, block.start(2)) + 1))
     assert needing_hosts and not needing_hosts - in_lab
 

@@ -27,10 +27,13 @@ def test_pages_work_with_the_installed_wheel(tmp_path: Path) -> None:
     assert not missing, f"not in the wheel: {sorted(missing)}"
     programs = install(wheel, tmp_path / "venv")
     assert (programs.parent / "share/man/man8/hashelld.8").is_file()
+
     # There is no make; and the tests, of which this is one, are not run within themselves.
-    instead = {"make demo": "hashell demo", "make test": ""}
+    def replace_make(line: str) -> str:
+        return "" if line.startswith("make test") else line.replace("make demo", "hashell demo")
+
     with clusters(home):
-        reader = Reader(home, environment(home, programs), lambda line: instead.get(line, line))
+        reader = Reader(home, environment(home, programs), replace_make)
         try:
             for page in PAGES:
                 for printed in reader.read(page):
@@ -50,22 +53,15 @@ def files_of_the_package() -> set[str]:
 
 
 def test_readme_commands_exist_in_a_checkout(tmp_path: Path) -> None:
-    """They are found after `make`. tests/lab/docs/test_readme_checkout.py checks that they also work there."""
+    """`make` knows them. tests/lab/docs/test_readme_checkout.py checks that they also work there."""
     for path in REPO.iterdir():
         if path.name != ".venv":
             (tmp_path / path.name).symlink_to(path)
     (tmp_path / ".venv").symlink_to(sys.prefix)
 
-    def looked_for(line: str) -> str:
-        if line.startswith("make "):
-            return f"make -n {line.removeprefix('make ')}"
-        if line.startswith("hashell "):
-            return " ".join(["ls $(command -v hashell)", *(word for word in line.split() if "/" in word)])
-        return line if line.startswith("export ") else ""
-
-    reader = Reader(tmp_path, environment(tmp_path), looked_for)
+    reader = Reader(tmp_path, environment(tmp_path), lambda line: line.replace("make ", "make -n "))
     try:
         printed = "".join(reader.read("README.md"))
     finally:
         reader.close()
-    assert ".venv/bin/hashell demo" in printed and f"{tmp_path}/.venv/bin/hashell\r" in printed
+    assert ".venv/bin/hashell demo" in printed and "-m pytest" in printed

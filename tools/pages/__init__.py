@@ -31,7 +31,7 @@ REPO = Path(__file__).resolve().parents[2]
 
 #: File -> function that generates its text.
 PAGES: Mapping[str, Callable[[], str]] = {
-    "README.md": lambda: headline.page((REPO / "README.md").read_text(encoding="utf-8")),
+    "README.md": lambda: headline.page(shownfiles.page((REPO / "README.md").read_text(encoding="utf-8"))),
     "docs/reference/commands.md": lambda: manual.page(root_level()),
     "docs/migrate/crmsh.md": lambda: fromcrmsh.page(root_level()),
     "docs/reference/permissions.md": access.page,

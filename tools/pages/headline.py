@@ -3,15 +3,68 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from pathlib import Path
 
 from tools.pages.markdown import table
 
 FIGURES = Path(__file__).resolve().parents[2] / "tests/benchmarks/figures"
 
-_HEADINGS = ("Service", "Fault", "hashell", "Pacemaker", "Other")
+_HEADINGS = ("Service and fault", "Conditions", "hashell", "Pacemaker", "Other")
 _TABLE = re.compile(rf"^\| {_HEADINGS[0]} \|.*\n(?:\|.*\n)*", re.MULTILINE)
 _CELL = re.compile(r"over \d+ s|\S+")
+
+
+@dataclass(frozen=True)
+class _Row:
+    """A row of the README's table, and where its figures are saved."""
+
+    title: str
+    conditions: str
+    benchmark: str
+    fault: str  #: the title of the saved rows, without the stack
+    other: str = ""  #: a third stack
+    column: int = 0  #: of the median, which the best and the worst run follow
+    tuned: str = ""  #: a second configuration of Pacemaker
+
+
+_ROWS = (
+    _Row(
+        "Virtual IP, power loss",
+        "Three nodes. The default token timeout is 300 ms for hashell and 3000 ms for Pacemaker. keepalived advertises "
+        "every 0.1 s, and does not fence",
+        "client_outage",
+        "power loss",
+        "keepalived",
+        tuned="token 300",
+    ),
+    _Row(
+        "Virtual IP, cluster network down for 2 s",
+        "As above, with the defaults. hashell blocks the address while no node has quorum",
+        "client_outage",
+        "dropout",
+        "keepalived",
+    ),
+    _Row(
+        "PostgreSQL, power loss",
+        "Three nodes, synchronous replication. The fence device reports that the node is off. Patroni has its shortest "
+        "`ttl`, 20 s",
+        "postgresql",
+        "power loss",
+        "Patroni",
+        column=3,
+    ),
+    _Row(
+        "PostgreSQL, crash", "As above. All stacks check every 5 s", "postgresql", "process killed", "Patroni", column=3
+    ),
+    _Row(
+        "DRBD, power loss",
+        "Two nodes. hashell skips the fencing delay of 10 s, because the node is off. Pacemaker runs Debian's "
+        "fence-peer handler, which waits for its shortest safe timeout, 43 s",
+        "storage",
+        "DRBD, power loss",
+    ),
+)
 
 
 def page(text: str) -> str:
@@ -24,35 +77,22 @@ def page(text: str) -> str:
 
 def list_rows(directory: Path) -> list[tuple[str, ...]]:
     """Return the table's rows, with the figures that are saved in `directory`."""
-
-    def read(benchmark: str, row: str, column: int) -> str:
-        return _read_seconds(directory / f"{benchmark}.txt", row, column)
-
-    def compare_address(fault: str) -> tuple[str, ...]:
-        hashell, pacemaker, keepalived = (read("client_outage", fault, column) for column in (0, 3, 6))
-        return hashell, pacemaker, f"keepalived {keepalived}"
-
-    def compare_database(fault: str) -> tuple[str, ...]:
-        stacks = ("hashell", "Pacemaker", "Patroni")
-        hashell, pacemaker, patroni = (read("postgresql", f"{fault}, {stack}", 3) for stack in stacks)
-        return hashell, pacemaker, f"Patroni {patroni}"
-
-    nginx = [read("service_crash", "nginx killed, systemd", column) for column in (0, 2)]
-    drbd = [read("storage", f"DRBD, power loss, {stack}", 0) for stack in ("hashell", "Pacemaker")]
-    return [
-        ("Virtual IP, three nodes", "Power loss", *compare_address("power loss")),
-        ("Virtual IP, three nodes", "Cluster network down for 2 s", *compare_address("2.0 s dropout")),
-        ("nginx", "Crash", *nginx, ""),
-        ("PostgreSQL with PAF, three nodes", "Power loss", *compare_database("power loss")),
-        ("PostgreSQL with PAF, three nodes", "Crash", *compare_database("process killed")),
-        ("DRBD, two nodes", "Power loss", *drbd, ""),
-    ]
+    rows = []
+    for row in _ROWS:
+        hashell, pacemaker = (_read_outage(directory, row, stack) for stack in ("hashell", "Pacemaker"))
+        if row.tuned:
+            pacemaker += f"; with {row.tuned}, {_read_outage(directory, row, f'Pacemaker, {row.tuned}')}"
+        other = f"{row.other} {_read_outage(directory, row, row.other)}" if row.other else ""
+        rows.append((row.title, row.conditions, hashell, pacemaker, other))
+    return rows
 
 
-def _read_seconds(path: Path, row: str, column: int) -> str:
-    """Return a cell with its unit. The first cell after the row's title is column 0."""
-    found = re.search(rf"^{re.escape(row)} +(.*)$", path.read_text(encoding="utf-8"), re.MULTILINE)
+def _read_outage(directory: Path, row: _Row, stack: str) -> str:
+    """Return a stack's median with its unit and its range."""
+    path, title = directory / f"{row.benchmark}.txt", f"{row.fault}, {stack}"
+    found = re.search(rf"^{re.escape(title)} +(.*)$", path.read_text(encoding="utf-8"), re.MULTILINE)
     if not found:
-        raise ValueError(f"{path.name} has no row '{row}'; run: python -m tests.benchmarks --only {path.stem}")
-    cell: str = _CELL.findall(found[1])[column]
-    return cell.replace(">", "over ").removesuffix(" s") + " s"
+        raise ValueError(f"{path.name} has no row '{title}'; run: python -m tests.benchmarks --only {path.stem}")
+    cells = _CELL.findall(found[1])[row.column : row.column + 3]
+    median, best, worst = (cell.replace(">", "over ").removesuffix(" s") for cell in cells)
+    return f"{median} s ({best}–{worst})"

@@ -12,10 +12,11 @@ TABLE = Path(__file__).resolve().parents[2] / "tests/benchmarks/figures/client_o
 
 #: Row of the table -> heading in the chart.
 _FAULTS = {
-    "2.0 s stall": "The active node stalls for 2 s",
-    "2.0 s dropout": "All nodes lose contact with each other for 2 s",
+    "stall": "The active node stalls for 2 s",
+    "dropout": "All nodes lose contact with each other for 2 s",
     "power loss": "The active node loses power",
 }
+_STACKS = ("hashell", "Pacemaker", "keepalived")
 _WIDTH, _BARS_LEFT, _BARS_WIDTH, _CYCLES_CENTER = 740, 120, 440, 675
 _TOP, _HEADING, _ROW, _BAR, _GROUP_GAP = 40, 26, 26, 20, 12
 _STYLE = """<style>
@@ -40,14 +41,16 @@ class Bar:
 
 
 def read_bars(table: str, fault: str) -> list[Bar]:
-    """Return each stack's result in the row of `table` that is named `fault`."""
-    stacks = re.search(r"^ +(hashell .*)$", table, re.MULTILINE)
-    row = re.search(rf"^{re.escape(fault)}  +(.*)$", table, re.MULTILINE)
-    if not stacks or not row:
-        raise ValueError(f"{TABLE.name} has no row '{fault}'; run: python -m tests.benchmarks --only client_outage")
-    cells = row[1].split()
-    columns = zip(stacks[1].split(), cells[::3], cells[1::3], strict=True)
-    return [Bar(stack, float(gap.lstrip(">")), int(cycles), gap.startswith(">")) for stack, gap, cycles in columns]
+    """Return each stack's median outage after a fault, and its power cycles per run, rounded up."""
+    bars = []
+    for stack in _STACKS:
+        row = re.search(rf"^{fault}, {stack}  +(.*)$", table, re.MULTILINE)
+        if not row:
+            remedy = "python -m tests.benchmarks --only client_outage"
+            raise ValueError(f"{TABLE.name} has no row '{fault}, {stack}'; run: {remedy}")
+        gap, _best, _worst, runs, fenced, _restarts = row[1].split()
+        bars.append(Bar(stack, float(gap.lstrip(">")), math.ceil(int(fenced) / int(runs)), gap.startswith(">")))
+    return bars
 
 
 def draw(table: str) -> str:

@@ -1,4 +1,4 @@
-"""Three PostgreSQL nodes under hashell, Pacemaker or Patroni, each with its default timing, and a client's host."""
+"""Three PostgreSQL nodes under hashell, Pacemaker or Patroni, and a client's host."""
 
 from __future__ import annotations
 
@@ -17,6 +17,8 @@ from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import run
 
 _RECIPE = RECIPES["paf"]
+#: The recipe's monitor interval on the primary, and Patroni's loop.
+CHECK_SECONDS = 5
 
 
 class Stack(ABC):
@@ -41,6 +43,10 @@ class Stack(ABC):
     @abstractmethod
     def wait_until_ready(self) -> Host:
         """Wait until a failover is possible, and return the primary."""
+
+    @abstractmethod
+    def wait_for_check(self, primary: Host) -> None:
+        """Wait until the stack's next periodic check of the primary has ended."""
 
     @abstractmethod
     def wait_for_fencing(self, victim: Host, since: float) -> float:
@@ -76,23 +82,12 @@ class Hashell(Stack):
         self._cluster.run_steps(_RECIPE.read_steps(DatabaseSection.CHECK), primary)
         return primary
 
+    def wait_for_check(self, primary: Host) -> None:
+        running = "pgrep -f 'pgsqlms [m]onitor' >/dev/null"
+        primary.run("sh", "-c", f"until {running}; do sleep 0.01; done; while {running}; do :; done", check=True)
+
     def wait_for_fencing(self, victim: Host, since: float) -> float:
         return self._cluster.wait_for_fencing(victim, since)
-
-
-class FormerRecipe(Hashell):
-    """The PAF recipe without `on-fail=demote`, as in release 1.4."""
-
-    name = "former recipe"
-
-    def __init__(self, cluster: Cluster) -> None:
-        super().__init__(cluster)
-        first, option = self.hosts[0], " on-fail=demote"
-        configuration = run(first, "configure", "show", "db-server")
-        assert option in configuration
-        first.write("/root/former.crm", configuration.replace(option, ""))
-        run(first, "configure", "load", "update", "/root/former.crm")
-        assert option not in run(first, "configure", "show", "db-server")
 
 
 class Pacemaker(Hashell):
@@ -111,7 +106,8 @@ class Pacemaker(Hashell):
 class Patroni(Stack):
     """Patroni and etcd on every node, and HAProxy with Patroni's example configuration on the client's host.
 
-    `synchronous_mode` is the one setting that is not a default: without it, a failover may lose commits.
+    Without `synchronous_mode`, a failover may lose commits. `ttl` is the least that Patroni accepts, and its loop is as
+    short as the other stacks' monitor interval. HAProxy checks every second, instead of the example's three.
     """
 
     name = "Patroni"
@@ -139,6 +135,8 @@ class Patroni(Stack):
 
     def connect(self, client: Host) -> str:
         example = self.hosts[0].read("/usr/share/doc/patroni/examples/haproxy.cfg")
+        assert "inter 3s" in example
+        example = example.replace("inter 3s", "inter 1s")
         servers = (
             f"server {host.name} {ip}:5432 maxconn 100 check port 8008\n" for host, ip in self._addresses.items()
         )
@@ -155,6 +153,10 @@ class Patroni(Stack):
             return next(host for host in self.hosts if host.name == members["Leader", "running"])
 
         return wait_for("a leader and two standbys", find_leader, 180, 2)
+
+    def wait_for_check(self, primary: Host) -> None:
+        offset = len(primary.read(self.log))
+        wait_for("Patroni's next loop", lambda: "with the lock" in primary.read(self.log)[offset:], step=0.05)
 
     def wait_for_fencing(self, victim: Host, since: float) -> float:
         return since + 1  # Patroni does not fence. The host was off by then, and stays off.
@@ -176,7 +178,7 @@ class Patroni(Stack):
             "log": {"dir": "/var/log/postgresql"},
             "restapi": {"listen": f"{ip}:8008", "connect_address": f"{ip}:8008"},
             "etcd3": {"hosts": [f"{each}:2379" for each in self._addresses.values()]},
-            "bootstrap": {"dcs": {"synchronous_mode": True}},
+            "bootstrap": {"dcs": {"synchronous_mode": True, "ttl": 20, "loop_wait": CHECK_SECONDS, "retry_timeout": 7}},
             "postgresql": {
                 "listen": "0.0.0.0:5432",
                 "connect_address": f"{ip}:5432",

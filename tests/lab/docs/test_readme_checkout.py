@@ -23,7 +23,7 @@ def test_readme_commands_work_in_a_fresh_checkout(tmp_path: Path) -> None:
     environ = {**environment(tmp_path, Path(sys.base_prefix) / "bin"), **mirrors}
     with clusters(tmp_path):
         # The tests are not run within themselves.
-        reader = Reader(tree, environ, lambda line: "make -n test" if line == "make test" else line)
+        reader = Reader(tree, environ, lambda line: line.replace("make test", "make -n test"))
         try:
             for printed in reader.read("README.md"):
                 assert "Traceback" not in printed and "internal error" not in printed

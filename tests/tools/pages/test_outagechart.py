@@ -6,12 +6,13 @@ from lxml import etree
 from tests.benchmarks.client_outage import Outage, format_table
 from tools.pages.outagechart import Bar, draw, read_bars
 
-FAULTS = ("2.0 s stall", "2.0 s dropout", "power loss")
+FAULTS = ("stall", "dropout", "power loss")
 TABLE = format_table(
     {
-        "hashell": {"power loss, token 150": Outage(0.2, 1, None), **dict.fromkeys(FAULTS, Outage(0.5, 1, None))},
-        "Pacemaker": dict.fromkeys(FAULTS, Outage(12.0, 2, 3)),
-        "keepalived": dict.fromkeys(FAULTS, Outage(3.0, 0, 0)),
+        "hashell": dict.fromkeys(FAULTS, [Outage(seconds, 1, None) for seconds in (0.9, 0.4, 0.5)]),
+        "hashell, token 150": {"power loss": [Outage(0.2, 1, None)]},
+        "Pacemaker": dict.fromkeys(FAULTS, [Outage(12.0, 2, 3)]),
+        "keepalived": dict.fromkeys(FAULTS, [Outage(3.0, 0, 0)]),
     }
 )
 
@@ -31,11 +32,12 @@ def test_bars_are_proportional_and_fit_the_image():
 
 
 def test_outage_that_did_not_end_is_labelled_as_a_lower_bound():
+    stacks = ("hashell", "Pacemaker", "keepalived")
     table = format_table(
-        {stack: dict.fromkeys(FAULTS, Outage(50.0, 0, 0, stack == "hashell")) for stack in ("hashell", "keepalived")}
+        {stack: dict.fromkeys(FAULTS, [Outage(50.0, 0, 0, stack != "keepalived")]) for stack in stacks}
     )
     labels = [text for text in etree.fromstring(draw(table)).itertext() if "50.00" in text]
-    assert labels == ["50.00 s", "over 50.00 s"] * 3
+    assert labels == ["50.00 s", "50.00 s", "over 50.00 s"] * 3
 
 
 def test_table_without_a_fault_is_rejected():

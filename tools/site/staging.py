@@ -94,8 +94,8 @@ def _copied(file: PurePosixPath, folder: Path) -> str:
 
 
 def _home(text: str, wheel: str) -> str:
-    """Return the README with the `uvx` quick-start command inserted above its first section."""
-    head, mark, rest = text.partition("\n## ")
+    """Return the README with the `uvx` quick-start command inserted above its picture."""
+    head, mark, rest = text.partition("\n![")
     return f"{head}\n{_TRY.format(wheel=wheel) if wheel else ''}{mark}{rest}"
 
 

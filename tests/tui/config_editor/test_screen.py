@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.client.sources import FileSource
+from hashell.model.text.xml_format import parse
 from hashell.tui.config_editor.file_dialog import FileDialog
 from hashell.tui.config_editor.form_view import FormView
 from hashell.tui.config_editor.key_bindings import COMMANDS
@@ -16,11 +18,13 @@ from hashell.tui.config_editor.pages import FencingScreen
 from hashell.tui.config_editor.review import Review
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.config_editor.text_view import TextView
+from hashell.tui.draft.store import DraftStore
 from hashell.tui.history.screen import HistoryScreen
 from hashell.tui.key_bindings import COMMANDS as OF_THE_BOARD
 from hashell.tui.screens.cluster_list import ClusterList
 from hashell.tui.screens.dialogs import Choose, Confirm
 from hashell.tui.screens.pages import Page
+from tests.support.patience import wait_until
 from tests.tui.config_editor.desk import begin_text, cib_file, monitor, said, shown, studio
 from tests.tui.stage import header, press, until
 
@@ -248,6 +252,8 @@ async def test_draft_survives_a_terminal_hangup(tmp_path: Path) -> None:
         await screen.change(lambda draft: draft.delete("db", force=True))
         os.kill(os.getpid(), signal.SIGHUP)
         await until(pilot, lambda: not app.is_running)
+    # A real monitor's process waits for the thread that saves the draft before it exits.
+    wait_until(lambda: DraftStore(FileSource(path)).waiting(parse(path.read_bytes())), "the saved draft")
     async with monitor(path) as (app, pilot):
         await studio(app, pilot)
         await until(pilot, lambda: "db -" in shown(app))

@@ -265,7 +265,6 @@ class Session(Context):
         try:
             return self.answer(f"{question} (y/n)? ", ("yes", "no")) == "yes"
         except EOFError:
-            self.out()
             return False
 
     def insist(self, question: str) -> bool:
@@ -284,12 +283,20 @@ class Session(Context):
         if "\n" in (wrapped := wrap_to_terminal(question, self.output.stdout)):
             question = f"{wrapped.rstrip()} "
         while True:
-            typed = input(question).strip().lower()
+            typed = self.read_line(question).lower()
             for answer in answers:
                 if typed in (answer, answer[0]):
                     return answer
             if typed:
                 self.out(f"'{printable(typed)}' is not a valid answer and was not run; type {' or '.join(answers)}")
+
+    def read_line(self, prompt: str) -> str:
+        """Prompt for one line and return it stripped. Raises EOFError and KeyboardInterrupt."""
+        try:
+            return input(prompt).strip()
+        except (EOFError, KeyboardInterrupt):
+            self.out()  # neither key ends the prompt's line
+            raise
 
     @property
     def has_agreed(self) -> bool:

@@ -47,6 +47,7 @@ def ticket(session: Session, words: list[str]) -> None:
             f"Resources bound to {name} by {', '.join(used)} will be stopped or demoted. Continue", default=True
         )
     ):
+        session.note("nothing was done")
         return
     if verb == "grant" and not session.is_file:
         session.confirm(

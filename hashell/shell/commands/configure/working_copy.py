@@ -321,14 +321,14 @@ def leave(session: Session) -> bool:
                 "Do you want to commit them, or cancel the operation?  (y/n/c)? ", ("yes", "no", "cancel")
             )
         except EOFError:
-            answer = "no"
+            answer = "cancel" if sys.stdin.isatty() else "no"  # without a terminal, the question would repeat forever
         except KeyboardInterrupt:
-            session.out()
             answer = "cancel"
         if answer == "cancel":
             session.note("the changes are still pending at the configure level: `commit`, `undo` or `refresh`")
             return False
         if answer == "no":
+            session.note("the pending changes were discarded")
             session.drop_workspace()
             return True
     elif session.has_failed_switch:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.wizards import Wizard, WizardParameter, load_wizard, wizard_names
-from hashell.client.diagnostics import Warned, failed
+from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.edit.statements import Mode
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError, Severity
@@ -117,7 +117,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
         hint = "prepare=yes does" if wizard.preparation else "install the required packages on every node yourself"
         session.tell(Warned(message=f"the wizard {wizard.name} installs no packages", hint=hint))
     if commit and session.terminal:
-        _ask_missing(wizard, given)
+        _ask_missing(session, wizard, given)
     if request.prepares:
         return ExitCode(load_handler("cluster.preparation:run_with_preparation")(session, wizard, given, commit=commit))
     text = wizard.generate(given)
@@ -129,14 +129,17 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
         session.drop_workspace()
 
 
-def _ask_missing(wizard: Wizard, given: dict[str, str]) -> None:
+def _ask_missing(session: Session, wizard: Wizard, given: dict[str, str]) -> None:
     """Prompt for each required wizard parameter that `given` lacks, and add the answers to `given`.
 
-    An empty or invalid answer repeats the prompt.
+    An empty or invalid answer repeats the prompt. Raises HashellError on Ctrl-D.
     """
     for parameter in wizard.parameters:
         while parameter.required and not given.get(parameter.name):
-            answer = input(f"{parameter.name} ({parameter.about}): ").strip()
+            try:
+                answer = session.read_line(f"{parameter.name} ({parameter.about}): ")
+            except EOFError:
+                raise HashellError(Note(message="nothing was done")) from None
             problem = parameter.problem(answer) if answer else ""
             if problem:
                 print(f"{answer} {problem}")

@@ -60,7 +60,7 @@ _ROWS = (
     _Row(
         "DRBD, power loss",
         "Two nodes. hashell skips the fencing delay of 10 s, because the node is off. Pacemaker runs Debian's "
-        "fence-peer handler, which waits for its shortest safe timeout, 43 s",
+        "fence-peer handler, which waits for its shortest safe timeout, 43 s; newer drbd-utils can wait less",
         "storage",
         "DRBD, power loss",
     ),

@@ -208,7 +208,7 @@ def wheels() -> Path:
     """Return a directory of wheels for hashell's libraries and build tools, which is created once."""
     version = next((Path(peerlab._image()) / "usr/lib").glob("python3.[0-9]*")).name.removeprefix("python")
     folder = HOME / f"wheels-{version}"
-    wanted = [*peerlab._requirements(), "setuptools>=69", "wheel"]
+    wanted = [*peerlab._requirements(version), "setuptools>=69", "wheel"]
     stamp = folder / ".wanted"
     if not stamp.exists() or stamp.read_text() != "\n".join(wanted):
         shutil.rmtree(folder, ignore_errors=True)

@@ -487,7 +487,7 @@ class CibCore:
         if outcome.patch is not None and outcome.patch.get("digest") is not None:
             self._patch_digest_at = now
         if outcome.rc == Rc.OK and not request.options & CallOption.DRYRUN:
-            if outcome.patch is not None and element.get("cib_update") == "true":
+            if outcome.patch is not None and request.is_update and patchset_checks.changes_digest(outcome.patch):
                 versions = f"{CibVersion.of(self.document)} -> {CibVersion.of(outcome.document)}"
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
             if request.is_update and request.is_full_replace:

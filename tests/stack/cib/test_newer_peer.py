@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from lxml import etree
 
 from hashell.model.cib.document import empty_cib
@@ -36,6 +37,21 @@ def test_a_newer_peer_spreads_its_cib() -> None:
     assert nodes["n1"].digest() == nodes["n2"].digest()
     assert CibVersion.of(nodes["n1"].document) == CibVersion.of(ahead)
     assert logged[-1] == "replaced the local CIB with that of n2: 0.0.0 -> 0.0.9"
+
+
+@pytest.mark.parametrize(("name", "is_logged"), [("update-client", False), ("dc-uuid", True)])
+def test_a_sync_is_logged_only_if_the_copies_differed(name: str, is_logged: bool) -> None:
+    """Pacemaker 3.0.0 writes the user's name to `update-client`, so its copy differs after each change."""
+    core = CibCore("n1", empty_cib())
+    copy = core.snapshot()
+    copy.set(name, "2")
+    sync = etree.fromstring(
+        '<cib_command t="cib" cib_op="cib_replace" cib_update="true" src="n2"><cib_calldata/></cib_command>'
+    )
+    sync[0].append(copy)
+    effects = core.peer_message("n2", sync, NOW)
+    assert core.document.get(name) == "2"
+    assert any(isinstance(effect, LogLine) for effect in effects) is is_logged
 
 
 def test_replace_with_an_equal_cib_still_schedules_a_digest_check() -> None:

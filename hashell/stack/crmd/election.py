@@ -178,7 +178,8 @@ class Membership:
         self.apply_election_effects(self.election.start(self.ctx.now, self._age()))
 
     def _age(self) -> Age:
-        others = [peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
+        # After a merge, a peer's messages can start an election before the quorum service lists it as a member.
+        others = [peer for peer in self.ctx.peers.all() if peer.online and peer.name != self.ctx.name]
         return election_priority.compute_election_age(
             self._cpu(),
             self.ctx.cluster_feature_set,

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model.cib.version import FEATURE_SET
+from hashell.stack.effects import SendPeer
+from hashell.stack.wire.pacemaker.envelope import Envelope
 from tests.simulation.perfect import PerfectWorld
 
 
@@ -22,6 +25,24 @@ def test_a_vote_that_is_read_before_the_ring_names_its_sender_counts() -> None:
     host.do(lambda core: core.peer_message("n1", votes[0], world.now))
     host.do(lambda core: core.quorum(True, "13", everybody, world.now))
     assert not [line for line in host.log[before:] if "ignored an election message" in line]
+
+
+def test_election_priority_counts_a_pacemaker_node_that_is_heard_before_the_ring_names_it() -> None:
+    """Otherwise the DC would report a lower priority than the other hashell nodes, and lose its role to one."""
+    world = PerfectWorld(3)
+    world.start(1, 2, 3)
+    world.run_until(world.settled, 60)
+    host, everybody = world.hosts[3], [(n, world.name(n)) for n in world.hosts]
+    assert world.dc() == "n3"
+    world.run(5)
+    host.do(lambda core: core.quorum(True, "9", everybody[1:], world.now))
+    host.do(lambda core: core.cpg_members(everybody[1:], world.now, fallen=(1,)))
+    host.do(lambda core: core.cpg_members(everybody, world.now))
+    noop = Envelope(task="noop", reference="1", sys_from="dc", sys_to="crmd", version=FEATURE_SET).element()
+    effects = host.core.peer_message("n1", noop, world.now)
+    sent = [effect.element for effect in effects if isinstance(effect, SendPeer)]
+    (vote,) = [message for message in sent if message.get("crm_task") == "vote"]
+    assert int(vote.get("election-age-sec")) >= 1_000_000_000
 
 
 @pytest.mark.parametrize(("feature_set", "purged_by"), [("3.20.0", {3}), ("3.20.5", {2, 3})])

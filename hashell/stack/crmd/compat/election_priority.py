@@ -25,7 +25,7 @@ def compute_election_age(cpu: Age, kept: str, others: Iterable[Peer], last: str,
     selects the implementation to favour. If it names neither, the one with more active nodes is favoured. A tie goes to
     `last`, the previous DC's implementation, if there was one.
 
-    `others` are the other active nodes. Pacemaker nodes count only if they have the cluster's CRM feature set, `kept`.
+    `others` are the other online nodes. Pacemaker nodes count only if they have the cluster's CRM feature set, `kept`.
     """
     ours, theirs = 1, 0
     for peer in others:

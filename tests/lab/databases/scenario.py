@@ -10,7 +10,10 @@ from dataclasses import replace
 from itertools import cycle, islice, pairwise
 from typing import Self
 
+from lxml import etree
+
 from hashell.model.events import EventId
+from hashell.model.replica_list import find_current_nodes
 from hashell.model.wait_reasons import HoldEnd
 from tests.docs.walkthroughs import DatabaseSection
 from tests.lab.databases.cluster import Cluster
@@ -103,6 +106,7 @@ class Scenario:
         """
         former = self._primary
         self._wait_for_replicas()
+        starts_at_boot = former.run("systemctl", "is-enabled", "hashelld").returncode == 0
         run(former, "cluster", "disable")
         admin.shut_down(former)
         self._primary = self._wait_for_writer()
@@ -110,6 +114,8 @@ class Scenario:
         self._cluster.power_on(former)
         if repair:
             former.run(*repair, check=True)
+        if starts_at_boot:
+            run(former, "cluster", "enable")
         run(former, "cluster", "start")
         self._check_health()
 
@@ -360,7 +366,14 @@ class Scenario:
             return rows <= self._store.read_node(node).items() <= self._store.read_all().items()
 
         wait_for(f"{replicas} to follow the primary", lambda: all(map(follows, replicas)), step=1)
+        wait_for(f"{replicas} to be current replicas", lambda: self._are_promotable(replicas), 60, 0.5)
         return now
+
+    def _are_promotable(self, nodes: list[str]) -> bool:
+        """Whether the list of current replicas, if there is one, has these nodes. It lags a start by a monitor."""
+        cib = etree.fromstring(self._primary.run("hashell", "configure", "show", "xml", check=True).stdout.encode())
+        found = find_current_nodes(cib, "db")
+        return found is None or set(nodes) <= set(found[1])
 
     def _check_failover(self, replicated: float, injected: float | None = None) -> None:
         """Check the failover after a fault that began at `injected`, by default now."""

@@ -8,11 +8,11 @@ moves towards the front is dropped from the old list, one that moves towards the
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from lxml import etree
 
-from hashell.model.cib.digest import digest_v2
+from hashell.model.cib.digest import VOLATILE, digest_v2
 from hashell.model.cib.document import attributes, copy_tree
 from hashell.model.cib.version import COUNTERS, CibVersion, counter
 
@@ -112,6 +112,15 @@ def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._El
         if change.get("operation") != "delete" and (change.get("operation"), change.get("path")) != ("modify", "/cib")
     ]
     return deletes + compare_attributes(attributes(old), new, path_step(new)) + rest
+
+
+def affects_digest(found: Iterable[etree._Element]) -> bool:
+    """Whether the changes go beyond the attributes that the digest omits, in which equal copies may differ."""
+    return any(
+        change.get("operation") != "modify"
+        or any(attribute.get("name") not in VOLATILE for attribute in change.iterfind("change-list/change-attr"))
+        for change in found
+    )
 
 
 def touches_configuration(found: list[etree._Element]) -> bool:

@@ -214,6 +214,9 @@ def perform(cib: etree._Element, request: CibRequest, around: RequestContext) ->
     if CibVersion.of(work)[:2] < CibVersion.of(cib)[:2]:
         return CibOutcome(Rc.OLD_DATA, cib, output)
     found = patchset.changes(cib, work)
+    if request.is_full_replace and not request.is_update and not patchset.affects_digest(found):
+        # The copy's own node sees no change. If this node counted one, a Pacemaker DC could not correct it.
+        found = []
     if found and (reason := find_limit_violation(work, found, CibVersion.of(cib))):
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, reason=reason)
     # Replacing an element with an equal one still raises the version, which decides which CIB wins.

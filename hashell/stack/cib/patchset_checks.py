@@ -1,26 +1,16 @@
-"""Checks what a CIB patchset changes, and whether its changes are present in a CIB. No I/O.
+"""Checks whether a CIB patchset changes tickets, and whether its changes are present in a CIB. No I/O.
 
-The CIB manager uses them to decide when it may confirm a change to the client, and what it logs.
+The CIB manager uses them to decide when it may confirm a change to the client.
 """
 
 from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.cib.digest import VOLATILE
 from hashell.model.cib_requests.xml_operations import find_matching_child, matches_of
 from hashell.model.values.scalars import is_true
 
 _TICKETS = "/cib/status/tickets"
-
-
-def changes_digest(patch: etree._Element) -> bool:
-    """Whether the patchset changes more than the attributes outside the digest, in which equal copies may differ."""
-    return any(
-        change.get("operation") != "modify"
-        or any(attribute.get("name") not in VOLATILE for attribute in change.iterfind("change-list/change-attr"))
-        for change in patch.iterchildren("change")
-    )
 
 
 def touches_tickets(patch: etree._Element) -> bool:

@@ -39,6 +39,7 @@ from hashell.model.cib.digest import digest_v2
 from hashell.model.cib.document import CallOption, Rc, copy_tree, rc_text
 from hashell.model.cib.feature_set import newest_schema
 from hashell.model.cib.limits import find_message_violation
+from hashell.model.cib.patchset import affects_digest
 from hashell.model.cib.version import CibVersion, counter
 from hashell.model.cib_requests.processing import (
     CibOutcome,
@@ -487,7 +488,7 @@ class CibCore:
         if outcome.patch is not None and outcome.patch.get("digest") is not None:
             self._patch_digest_at = now
         if outcome.rc == Rc.OK and not request.options & CallOption.DRYRUN:
-            if outcome.patch is not None and request.is_update and patchset_checks.changes_digest(outcome.patch):
+            if request.is_update and outcome.patch is not None and affects_digest(outcome.patch.findall("change")):
                 versions = f"{CibVersion.of(self.document)} -> {CibVersion.of(outcome.document)}"
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
             if request.is_update and request.is_full_replace:

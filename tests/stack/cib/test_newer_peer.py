@@ -54,6 +54,18 @@ def test_a_sync_is_logged_only_if_the_copies_differed(name: str, is_logged: bool
     assert any(isinstance(effect, LogLine) for effect in effects) is is_logged
 
 
+@pytest.mark.parametrize(("name", "updates"), [("update-client", 0), ("cib-last-written", 0), ("dc-uuid", 1)])
+def test_replace_with_a_peers_equal_copy_keeps_the_version(name: str, updates: int) -> None:
+    """That peer counts no change, and a Pacemaker DC cannot correct a node that is ahead of it."""
+    core = CibCore("n1", empty_cib())
+    copy = core.snapshot()
+    copy.set(name, "2")
+    replace = etree.fromstring('<cib_command t="cib" cib_op="cib_replace" src="n2"><cib_calldata/></cib_command>')
+    replace[0].append(copy)
+    core.peer_message("n2", replace, NOW)
+    assert CibVersion.of(core.document) == (0, 0, updates)
+
+
 def test_replace_with_an_equal_cib_still_schedules_a_digest_check() -> None:
     """Pacemaker 2.1.5 increments the version even if the replacement is identical, and is then ahead."""
     core = CibCore("n1", empty_cib())

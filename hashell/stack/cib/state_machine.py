@@ -63,7 +63,7 @@ from hashell.stack.cib import admin_epoch, modify_epoch, patchset_checks, receip
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
 from hashell.stack.cib.digest_survey import SURVEY_TIMER, DigestSurvey
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, WriteDisk
-from hashell.stack.cib.legacy_copies import REPEAT_TIMER, LegacyCopies
+from hashell.stack.cib.legacy_copies import REPEAT_TIMER, LegacyCopies, is_chosen_by_dc
 from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.peer_versions import PeerVersions
 from hashell.stack.cib.restarts import Restart, find_lost_tickets, must_yield
@@ -393,7 +393,9 @@ class CibCore:
         if element.get("cib_op") == "cib_replace":  # Pacemaker leaves its own name in `cib_host`
             return self._modify(element, False, now) + self._legacy_copies.handle_answer(label)
         if self._is_us(element.get("src", "")) and not self.peer_versions.behind:
-            self._transfers.expect(element.get("cib_host", ""), label, self.document)
+            version = CibVersion.of(self.document)
+            least = version._replace(num_updates=0) if self._legacy_copies.is_binding(label) else version
+            self._transfers.expect(element.get("cib_host", ""), label, least)
         return []
 
     def _deliver(self, element: etree._Element) -> list[Effect]:
@@ -482,9 +484,9 @@ class CibCore:
         with_digest, behind = stale and request.section != "status", self.peer_versions.behind
         around = RequestContext(self._clock_text(now), self.primary, with_digest, self._groups, behind)
         self._ping_valid = False
+        effects = self._yield_to_copy(element, request)
         before = CibVersion.of(self.document)
         outcome = self._carry_out(self.document, request, around)
-        effects: list[Effect] = []
         if outcome.patch is not None and outcome.patch.get("digest") is not None:
             self._patch_digest_at = now
         if outcome.rc == Rc.OK and not request.options & CallOption.DRYRUN:
@@ -493,7 +495,7 @@ class CibCore:
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
             if request.is_update and request.is_full_replace:
                 self.peer_versions.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
-                effects += self._repeat_unannounced(element, request)
+                effects += self._repeat_unannounced(element, request, is_binding=False)
             effects += self._activate(element, request, outcome)
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
@@ -515,12 +517,28 @@ class CibCore:
             )
         if outcome.rc == Rc.OLD_DATA:
             effects += self._correct_stale_sender(request)
+            if request.is_update and request.is_full_replace and is_chosen_by_dc(request, self.document):
+                effects += self._repeat_unannounced(element, request, is_binding=True)
         if ours:
             effects += self._answer_change(element, request, outcome, before)
         return effects
 
-    def _repeat_unannounced(self, element: etree._Element, request: CibRequest) -> list[Effect]:
-        """Request a peer's CIB again if the copy that is about to replace the local CIB may lack changes.
+    def _yield_to_copy(self, element: etree._Element, request: CibRequest) -> list[Effect]:
+        """Set `num_updates` back if a higher value is all that would make this node reject a binding copy."""
+        if self.primary or request.data is None or not self._legacy_copies.is_binding(read_copy_number(element)):
+            return []
+        theirs, ours = CibVersion.of(request.data), CibVersion.of(self.document)
+        if theirs[:2] != ours[:2] or theirs >= ours or request.has_digest_mismatch:
+            return []
+        return self._set_version_back(element, theirs)
+
+    def _set_version_back(self, cause: etree._Element, version: CibVersion) -> list[Effect]:
+        former = CibVersion.of(self.document)
+        self.document = messages.with_version(self.snapshot(), version)
+        return self._notify(cause, Rc.OK, messages.reload_patch(former))
+
+    def _repeat_unannounced(self, element: etree._Element, request: CibRequest, *, is_binding: bool) -> list[Effect]:
+        """Request a peer's CIB again if its copy differs from the local CIB, and may lack changes.
 
         A hashell DC compares all digests after a join instead. A node that knows of a newer CIB waits for that one.
         """
@@ -528,7 +546,7 @@ class CibCore:
             return []
         if request.source not in self.members or request.digest == self.digest():
             return []
-        return self._legacy_copies.request(request.source)
+        return self._legacy_copies.request(request.source, is_binding=is_binding)
 
     def _activate(self, element: etree._Element, request: CibRequest, outcome: CibOutcome) -> list[Effect]:
         kind = operation_kind(request.op)
@@ -776,10 +794,8 @@ class CibCore:
         effects: list[Effect] = [
             LogLine("info", f"the CIB of {sender} is newer (version {theirs}) than the local CIB (version {ours})")
         ]
-        now = CibVersion.of(self.document)
-        if now[:2] >= theirs[:2]:  # by changes that came before this message, or after a restart
-            self.document = messages.with_version(self.snapshot(), ours)
-            effects += self._notify(message, Rc.OK, messages.reload_patch(now))
+        if CibVersion.of(self.document)[:2] >= theirs[:2]:  # by changes before this message, or after a restart
+            effects += self._set_version_back(message, ours)
         return effects
 
     def _ping_reply(self, sender: str, element: etree._Element) -> list[Effect]:

@@ -79,7 +79,7 @@ class Transfers:
         """
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
-            self.expect(sender, number, cib)
+            self.expect(sender, number, CibVersion.of(cib))
         due = self._due.pop(number, None) if sender.lower() == self._node.lower() else None
         if due is None:
             return []
@@ -89,9 +89,12 @@ class Transfers:
             copy.set(messages.COPY_OLD, "true")
         return [SendPeer(copy, due.to)]
 
-    def expect(self, sender: str, number: str, cib: etree._Element) -> None:
-        """Start recording changes for the copy that `sender` makes at this point of the message order."""
-        self._expected[sender, number] = _ExpectedCopy(len(self._changes), CibVersion.of(cib))
+    def expect(self, sender: str, number: str, least: CibVersion) -> None:
+        """Start recording changes for the copy that `sender` makes at this point of the message order.
+
+        They are replayed only on a copy that has at least the version `least`.
+        """
+        self._expected[sender, number] = _ExpectedCopy(len(self._changes), least)
         self._limit()
 
     def retain_senders(self, senders: Collection[str]) -> None:

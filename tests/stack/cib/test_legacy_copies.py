@@ -168,3 +168,43 @@ def test_announced_copy_is_not_requested_again() -> None:
     net = Network("n1", "n2", documents={"n2": configured()})
     net["n2"].call(net["n2"].client("crmd"), "cib_sync")
     assert [parse(text).get("cib_op") for _, text, _ in net.sent] == ["noop", "cib_replace"]
+
+
+def build_network_with_secondary_ahead(dc_id: str) -> Network:
+    """n1 has the epoch of the others, but a status of its own with more updates. n3 is the primary."""
+    net = build_network()
+    net.settle()
+    for name, node in net.nodes.items():
+        cib = node.core.snapshot()
+        etree.SubElement(next(cib.iter("nodes")), "node", id="33", uname="n3")
+        cib.set("dc-uuid", dc_id)
+        if name == "n1":
+            cib.set("num_updates", "50")
+            next(cib.iter("status")).append(parse(STATE.format(9)))
+        node.core.document = cib
+    return net
+
+
+@pytest.mark.parametrize(("client", "dc_id"), [("pacemaker-controld", "0"), ("n1", "33")], ids=("join", "ping"))
+@pytest.mark.parametrize("steps", range(4))
+def test_secondary_with_more_status_updates_adopts_the_copy_of_the_dc(client: str, dc_id: str, steps: int) -> None:
+    net = build_network_with_secondary_ahead(dc_id)
+    copy = messages.copy_for("n1", net["n3"].core.document)
+    copy.set("cib_clientname", client)
+    net["n3"].run([SendPeer(copy, "n1")])
+    for _ in range(steps):
+        net.step()
+    change(net, "status", STATE.format(8), first=True)
+    net.settle()
+    assert having(net, "status/node_state[@id='8']") == ALL_NODES and len(net.digests()) == 1
+    assert not having(net, "status/node_state[@id='9']")
+
+
+@pytest.mark.parametrize(("sender", "epochs_behind"), [("n2", 0), ("n3", 1)])
+def test_secondary_keeps_its_cib_against_another_node_or_an_older_epoch(sender: str, epochs_behind: int) -> None:
+    net = build_network_with_secondary_ahead("33")
+    ahead = version(net, "n1")._replace(epoch=version(net, "n1").epoch + epochs_behind)
+    net["n1"].core.document = messages.with_version(net["n1"].core.snapshot(), ahead)
+    net[sender].run([SendPeer(messages.copy_for("n1", net[sender].core.document), "n1")])
+    net.settle()
+    assert version(net, "n1") == ahead and having(net, "status/node_state[@id='9']") == ["n1"]

@@ -8,6 +8,7 @@ from hashell.model.faults import FaultId
 from hashell.model.replica_list import SET_ID, read_lists
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
 from tests.simulation.cluster import Violation
+from tests.simulation.replicas.plain import SCORE
 from tests.simulation.scenario_files import build_scenario, read_script
 from tests.simulation.sites import REPLICATED
 
@@ -121,6 +122,16 @@ def test_a_replica_that_cannot_follow_the_primary_is_not_listed(start):
     run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
     run.perform("operation online subject=n2 wait=30")
     assert run.read_list("n1") == "n1"
+
+
+def test_a_replica_is_not_listed_if_its_check_turns_its_score_negative(start):
+    """PAF can score a diverged standby as current for one monitor interval."""
+    run = start()
+    run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
+    run.perform("operation online subject=n2 wait=30")
+    standby = run.cluster.nodes[2]
+    standby.world.update_attribute(standby, standby, SCORE, "5")
+    assert not run.cluster.net.run_until(lambda: run.read_list("n1") != "n1", 30.0)
 
 
 def test_pgsql_decides_itself_about_a_running_standby_with_a_negative_score(start):

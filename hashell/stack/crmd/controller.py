@@ -234,6 +234,7 @@ class Controller(StateMachine):
         self.preparation.settle()
         self.te.counts.changed(diff)
         if self._concerns_transition(diff):
+            self.te.replicas.record_scores(diff)
             busy = self.te.has_pending_actions()
             self.results.take(analyze_diff(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")

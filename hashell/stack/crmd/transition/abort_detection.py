@@ -120,6 +120,14 @@ def _match(pattern: re.Pattern[str], path: str) -> str:
     return match.group(1) if match else ""
 
 
+def list_written_attributes(diff: etree._Element) -> Iterator[tuple[str, str, str]]:
+    """Yield the node id, name and value of each permanent or transient node attribute that the diff sets."""
+    for change in diff.iterchildren("change"):
+        entry, element = _ENTRY.match(change.get("path", "")), _element(change)
+        if entry and element is not None:
+            yield from ((entry[1], pair.get("name", ""), pair.get("value", "")) for pair in element.iter("nvpair"))
+
+
 def removes_nodes(diff: etree._Element, node_ids: Collection[str]) -> bool:
     """Return whether the diff deletes the `<node>` or `<node_state>` of any of these nodes."""
     removed = [c.get("path", "") for c in diff.iterchildren("change") if c.get("operation") == "delete"]

@@ -88,7 +88,7 @@ class TransitionEngine:
         self.holds = Interlocks(context, self.in_flight)
         self.fencing_hold = FencingHold(context, self.in_flight, self._release)
         self.unreported = UnreportedOperations(context)
-        self._replicas = ReplicaKeeper(context)
+        self.replicas = ReplicaKeeper(context)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -128,7 +128,7 @@ class TransitionEngine:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._remote_batch.expect(graph)
-        self._replicas.start(graph)
+        self.replicas.start(graph)
         self.ctx.log(
             "notice",
             f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})",
@@ -192,7 +192,7 @@ class TransitionEngine:
         self.in_flight.resign()
         self.holds.current.clear()
         self.fencing_hold.stop()
-        self._replicas.stop()
+        self.replicas.stop()
         self.failing.clear()
         self._aging.clear()
         self._has_late_result = False
@@ -363,7 +363,7 @@ class TransitionEngine:
             if graph.has_changed_something():  # They may have been in a cycle that is now resolved.
                 graph.setback = True
                 graph.abort(0, Completion.RESTART, "Actions that cannot start")
-        if self._replicas.finish(graph):
+        if self.replicas.finish(graph):
             graph.abort(0, Completion.RESTART, "Replicas to check")
         if graph.completion is Completion.DONE:
             self.overlap.is_recovering = False
@@ -426,7 +426,7 @@ class TransitionEngine:
             self.unreported.record_migration(
                 target.id, action, self.graph, lambda rc, _: self._migrate(action, message, rc)
             )
-        elif not self._replicas.delay(action, self.graph, partial(self._send_delayed, action, message)):
+        elif not self.replicas.delay(action, self.graph, partial(self._send_delayed, action, message)):
             self._send(action, message, "lrmd")
 
     def _send_delayed(self, action: Action, message: etree._Element, is_allowed: bool) -> None:

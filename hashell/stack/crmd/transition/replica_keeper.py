@@ -14,8 +14,10 @@ from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.faults import Fault, FaultId
 from hashell.model.replica_list import SET_PATH, ListPlan, build_list, build_pair, build_path, format_nodes
 from hashell.model.values.ids import base_name
+from hashell.model.values.scores import score
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.transition.abort_detection import list_written_attributes
 from hashell.stack.crmd.transition.graph import Action, Transition
 
 #: Receives whether a delayed action may be sent.
@@ -31,6 +33,7 @@ class ReplicaKeeper:
         self._committed: dict[str, str] = {}
         self._uncommitted: set[str] = set()  # resources whose list this DC has changed
         self._blocked: list[str] = []  # resources whose promotion has failed to commit
+        self._behind: set[tuple[str, str]] = set()  # primitives and nodes given a negative score in this transition
 
     def stop(self) -> None:
         """Forget everything, because this node is no longer the DC."""
@@ -41,6 +44,7 @@ class ReplicaKeeper:
     def start(self, graph: Transition) -> None:
         """Make the changes that are due at the start of a transition."""
         self._values = {plan.resource: plan.stored for plan in graph.replica_plans}
+        self._behind.clear()
         promoted = [base_name(action.resource_id) for action in graph.actions.values() if action.task == "promote"]
         for plan in graph.replica_plans:
             if plan.resource in self._blocked and not any(name in promoted for name in plan.primitives):
@@ -49,6 +53,12 @@ class ReplicaKeeper:
                 self._commit(plan.resource, plan.wanted)
             if plan.misplaced_score:
                 self._move_score(*plan.misplaced_score)
+
+    def record_scores(self, diff: etree._Element) -> None:
+        """Remember the negative promotion scores in a CIB change, by which a monitor reports a stale replica."""
+        for node_id, name, value in list_written_attributes(diff):
+            if name.startswith("master-") and score(value) < 0 and (node := self._ctx.identity("", node_id)):
+                self._behind.add((base_name(name.removeprefix("master-")), node.name))
 
     def delay(self, action: Action, graph: Transition, release: Release) -> bool:
         """Return whether an action must wait for a commit of its list. If so, `release` is called afterwards."""
@@ -69,9 +79,11 @@ class ReplicaKeeper:
         for plan in graph.replica_plans:
             checks = [graph.actions.get(number) for number in plan.checks]
             has_passed = all(action is not None and action.confirmed and not action.failed for action in checks)
-            if plan.candidates and has_passed and (listed := self._values.get(plan.resource)):
+            behind = {node for name, node in self._behind if name in plan.primitives}
+            current = [node for node in plan.candidates if node not in behind]
+            if current and has_passed and (listed := self._values.get(plan.resource)):
                 first = listed.split()[0] if plan.starts_with_primary else ""
-                self._commit(plan.resource, format_nodes([*listed.split(), *plan.candidates], first))
+                self._commit(plan.resource, format_nodes([*listed.split(), *current], first))
         names = {name for plan in graph.replica_plans if plan.needs_review for name in plan.primitives}
         # A failed fencing and the notifications before it change nothing, and its retry has its own interval.
         changes = (a for a in graph.actions.values() if a.executed and not a.failed and a.task != "notify")

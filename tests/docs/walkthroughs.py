@@ -89,6 +89,7 @@ class Walkthrough(Enum):
     PGSQL = (*_list_database_excerpts(_PGSQL), Excerpt(_PGSQL, "Recovering without a standby", "console"))
     PAF = (
         *_list_database_excerpts(_PAF),
+        Excerpt(_PAF, "A standby that does not follow the primary", "console"),
         Excerpt(_PAF, "After a power loss of all nodes", "console"),
         Excerpt(_PAF, "Recovering without the last primary", "console"),
         Excerpt(_PAF, "After a power loss without a list of current replicas", "console"),

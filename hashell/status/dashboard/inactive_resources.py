@@ -18,6 +18,7 @@ from hashell.stack.pengine import (
     parse_role,
     threshold_reached,
 )
+from hashell.stack.pengine.replica_lists import is_paf
 from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.disabled_resources import add_dependents
 from hashell.status.dashboard.problem import Problem, abbreviate_names
@@ -81,19 +82,27 @@ def lacks_promoted_instance(rsc: Resource) -> bool:
 
 
 def find_unscored_replicas(ws: WorkingSet) -> Iterator[Problem]:
-    """Yield a notice for each promoted clone none of whose running replicas has a score that allows a promotion."""
+    """Yield a notice for each promoted clone with running replicas whose scores allow no promotion.
+
+    A missing score counts only if no replica has a valid one. A negative score always counts for a standby of PAF,
+    which keeps running even if its WAL has diverged.
+    """
     for top in (each for each in ws.resources if each.promotable and each.variant == Variant.CLONE and each.managed):
         active = [(leaf, node) for leaf in top.leaves() for node in leaf.active_nodes]
         replicas = {node for _, node in active} - {node for leaf, node in active if leaf.orig_role == Role.PROMOTED}
         names = {f"master-{leaf.xml_id()}" for leaf, _ in active}
-        scores = (score(value) for node in replicas for key, value in node.attrs.items() if base_name(key) in names)
+        scores = [(node.name, score(v)) for node in replicas for k, v in node.attrs.items() if base_name(k) in names]
         is_late = any(read_agent(leaf.xml).spec in LATE_SCORING_AGENTS for leaf, _ in active)
-        if not replicas or is_late or any(each >= 0 for each in scores) or ws.cib.xpath(_ROLE_LOCATIONS, id=top.id):
+        if not replicas or is_late or all(node in replicas for _, node in active):
             continue
-        if any(node not in replicas for _, node in active):
+        if all(value < 0 for _, value in scores) and not ws.cib.xpath(_ROLE_LOCATIONS, id=top.id):
             nodes = abbreviate_names(sorted(node.name for node in replicas))
             what = f"no replica of {top.id} can be promoted: its promotion score is missing or negative on {nodes}"
             yield Problem(what, f"why {top.id}", "; check their replication, and see {}", "resource", top.id)
+        for name in sorted(name for name, value in scores if value < 0) if is_paf(top) else ():
+            what = f"{top.id} on {name} does not follow the primary, so it cannot be promoted"
+            advice = f"; if it does not catch up, run `node standby {name}`, {{}} and `node online {name}`"
+            yield Problem(what, f"resource rebuild {top.id} {name}", advice, "resource", top.id, name)
 
 
 def with_failed_instances(board: Board, ws: WorkingSet) -> Board:

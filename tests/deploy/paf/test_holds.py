@@ -17,6 +17,7 @@ from hashell.model.values.dates import from_epoch
 from hashell.operations.forced_promotion import force_promotion
 from hashell.shell.commands.resource.rebuild import _claim_promotion
 from hashell.stack.pengine import Role, WorkingSet, schedule
+from hashell.status.dashboard.board_builder import build_board
 from tests.shell.runningcib import let_run
 
 REASON = 'Recovery template file "/etc/postgresql/17/main/recovery.conf.pcmk" is forbidden for PostgreSQL 12 and above'
@@ -159,3 +160,18 @@ def test_only_a_listed_primary_claims_the_promotion(build, tmp_path, states, lis
         (tmp_path / "standby.signal").touch()
     _claim_promotion(cib, Instance.from_parameters("db-server", {"pgdata": str(tmp_path)}), "node1")
     assert read_lists(cib.root) == {"db-server": "node1" if claims else listed}
+
+
+@pytest.mark.parametrize(
+    ("states", "scores", "reported"),
+    [
+        ("primary standby standby", "1001 -1 1000", ["node2"]),
+        ("primary standby standby", "1001 -1000 -1", ["node2", "node3"]),
+        ("primary standby standby", "1001 1000 990", []),
+        ("primary down standby", "1001 -1000 1000", []),
+        ("down standby standby", "1001 -1000 1000", []),
+    ],
+)
+def test_status_names_the_standbys_that_do_not_follow_a_primary(build, states, scores, reported) -> None:
+    notices = build_board(build(states, scores=scores)).unpromotable
+    assert [each.remedy for each in notices if each.node] == [f"resource rebuild db {node}" for node in reported]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import threading
 import time
 from collections.abc import Iterator
@@ -15,12 +16,12 @@ from lxml import etree
 from hashell.model.events import EventId
 from hashell.model.replica_list import find_current_nodes
 from hashell.model.wait_reasons import HoldEnd
-from tests.docs.walkthroughs import DatabaseSection
+from tests.docs.walkthroughs import DatabaseSection, Walkthrough
 from tests.lab.databases.cluster import Cluster
 from tests.lab.databases.recipes import VIRTUAL_IP, Recipe
 from tests.lab.harness import admin
 from tests.lab.harness.packaged import build_image
-from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.peerlab import Host, LabError, wait_for
 from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE, EventLog, Fault, forget_stalls
 from tests.lab.harness.website import run
 from tests.writecheck.client import Client
@@ -179,6 +180,18 @@ class Scenario:
             returned.set()
         self._check_failover(replicated, injected)
 
+    def isolate_primary_until_demoted(self) -> None:
+        """Isolate the primary of PAF, delay its power-off until it is a standby, and check the failover."""
+        victim, replicated, demoted = self._primary, self._wait_for_replicas(), threading.Event()
+        self._cluster.before_power_off = lambda _host: demoted.wait()
+        injected = time.monotonic()
+        with self._cluster.partition(victim):
+            try:
+                wait_for("the demotion", victim.place(f"{_POSTGRESQL_DATA}/standby.signal").exists, 55)
+            finally:
+                demoted.set()
+            self._check_failover(replicated, injected)
+
     def stall_primary_repeatedly(self, *faults: Fault) -> None:
         """Stall the primary briefly with each fault in turn until its fencing is requested, and check the failover."""
         victim, events, replicated = self._primary, self._wait_for_budget(), self._wait_for_replicas()
@@ -195,10 +208,32 @@ class Scenario:
     def recover_node(self) -> None:
         """Bring the last failed primary back as a replica."""
         failover, successor = self._failovers[-1], self._primary
-        self.run_section(DatabaseSection.RECOVERY, self._hosts[failover.victim], successor)
+        victim = self._hosts[failover.victim]
+        if self._recipe.walkthrough is not Walkthrough.PAF or not self._returns_as_standby(victim):
+            self.run_section(DatabaseSection.RECOVERY, victim, successor)
+        elif not self._catches_up(victim):
+            self.run_section("A standby that does not follow the primary", victim, successor)
+        else:
+            run(successor, "-w", "resource", "cleanup", "db")
         self._check_health()
         assert self._primary == successor
         self._failovers[-1] = replace(failover, readmitted=time.monotonic())
+
+    def _returns_as_standby(self, victim: Host) -> bool:
+        """Wait for a fenced primary of PAF, and return whether it runs again, as it does after a finished demotion."""
+
+        def find_state() -> re.Match[str] | None:
+            states = rf"needs a rebuild on {victim.name}|(?P<runs>Unpromoted: .*\b{victim.name}\b)"
+            return re.search(states, run(self._primary, "status"))
+
+        return wait_for(f"the return of {victim.name}", find_state, 300, 1)["runs"] is not None
+
+    def _catches_up(self, standby: Host) -> bool:
+        """Return whether a standby becomes a current replica within the time that its agent needs."""
+        try:
+            return wait_for("", lambda: self._are_promotable([standby.name]), _REFUSAL_SECONDS, 1)
+        except LabError:
+            return False
 
     def kill_postgresql(self) -> None:
         """Kill the primary's server. It must be started only once, and be ready for a failover soon afterwards."""

@@ -29,3 +29,12 @@ def test_only_long_or_repeated_stalls_and_a_power_loss_are_fenced() -> None:
         scenario.recover_node()
         scenario.cut_power()
         scenario.recover_node()
+
+
+@pytest.mark.timeout(900)
+def test_primary_that_was_fenced_after_its_demotion_is_reported_and_rebuilt() -> None:
+    with Scenario.start(RECIPES["paf"]) as scenario:
+        former = scenario.primary
+        scenario.isolate_primary_until_demoted()
+        scenario.recover_node()
+        assert list(former.place("/var/lib/postgresql/17").glob("main.old-*"))

@@ -209,7 +209,7 @@ class Scenario:
         """Bring the last failed primary back as a replica."""
         failover, successor = self._failovers[-1], self._primary
         victim = self._hosts[failover.victim]
-        if self._recipe.walkthrough is not Walkthrough.PAF or not self._returns_as_standby(victim):
+        if self._recipe.walkthrough is not Walkthrough.PAF or not self.returns_as_standby(victim):
             self.run_section(DatabaseSection.RECOVERY, victim, successor)
         elif not self._catches_up(victim):
             self.run_section("A standby that does not follow the primary", victim, successor)
@@ -219,7 +219,7 @@ class Scenario:
         assert self._primary == successor
         self._failovers[-1] = replace(failover, readmitted=time.monotonic())
 
-    def _returns_as_standby(self, victim: Host) -> bool:
+    def returns_as_standby(self, victim: Host) -> bool:
         """Wait for a fenced primary of PAF, and return whether it runs again, as it does after a finished demotion."""
 
         def find_state() -> re.Match[str] | None:

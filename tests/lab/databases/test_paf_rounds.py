@@ -118,11 +118,14 @@ def test_lost_primary_returns_as_a_standby_and_keeps_its_old_data() -> None:
 
             victim = scenario.primary
             LOSSES[loss](scenario)
+            if scenario.returns_as_standby(victim):  # test_stalls.py covers that case
+                scenario.recover_node()
+                continue
             scenario.wait_until_disabled(victim)
+            victim.run("bash", "-c", f"rm -rf {DATA}.old-*", check=True)  # of the wizard, or of an earlier round
             old_data = hash_directories(victim, DATA)
             BEFORE_REBUILD[before](scenario, victim)
             DURING_REBUILD[during](scenario, victim)
             scenario.recover_node()
             assert hash_directories(victim, f"{DATA}.old-*") == old_data
-            victim.run("bash", "-c", f"rm -r {DATA}.old-*", check=True)
             AFTER_REBUILD[after](scenario)

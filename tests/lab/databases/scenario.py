@@ -187,6 +187,9 @@ class Scenario:
         injected = time.monotonic()
         with self._cluster.partition(victim):
             try:
+                # The demotion would otherwise wait for `wal_sender_timeout`.
+                query = "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"
+                victim.run("runuser", "-u", "postgres", "--", "psql", "-c", query, check=True)
                 wait_for("the demotion", victim.place(f"{_POSTGRESQL_DATA}/standby.signal").exists, 55)
             finally:
                 demoted.set()

@@ -62,9 +62,12 @@ def guard_instance(
 
 
 def release_beside_primary(progress: ProgressCallback, instance: Instance) -> None:
-    """Recover a standby or disable a former primary, and end its hold. Another node must run the primary."""
+    """Recover a standby, or disable an instance that cannot follow the primary, and end its hold.
+
+    Another node must run the primary. A primary that was fenced just after its demotion looks like a standby.
+    """
     mark_changed(progress)
-    if not instance.was_primary() and _recover(instance):
+    if not instance.was_primary() and _recover(instance) and not instance.has_diverged(instance.read_conninfo()):
         note(progress, f"{instance.id} has recovered as a standby")
     else:
         instance.disable()

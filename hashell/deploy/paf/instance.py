@@ -23,6 +23,8 @@ AGENT = "ocf:heartbeat:pgsqlms"
 _QUERY_SECONDS = 15.0
 _HOLD_TEXT = b"# `hashell resource guard` holds this crashed instance, and will delete this file.\n"
 _PASSWORD = re.compile(r"(?:^|\s)password\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s\\]|\\.)+))")
+#: A line of a timeline history. In psql's output, the first one follows the file's name.
+_TIMELINE_END = re.compile(r"(?:^|\|)(\d+)\t([0-9A-F]+/[0-9A-F]+)", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -86,9 +88,36 @@ class Instance:
 
     def read_state(self) -> str:
         """Return the cluster state that pg_controldata prints, or "" if there is no readable control file."""
-        output = self.run("pg_controldata", str(self.datadir)).stdout
-        state = re.search(r"^Database cluster state: +(.+)$", output, re.MULTILINE)
-        return state[1] if state else ""
+        return self._read_control_data().get("Database cluster state", "")
+
+    def _read_control_data(self) -> dict[str, str]:
+        lines = self.run("pg_controldata", str(self.datadir)).stdout.splitlines()
+        return {name: value.strip() for name, _, value in (line.partition(":") for line in lines)}
+
+    def has_diverged(self, conninfo: str) -> bool:
+        """Return whether the stopped instance is known to have applied WAL that the primary at `conninfo` lacks.
+
+        PostgreSQL makes the same comparison at its start, but only once it has fetched the primary's timeline history.
+        """
+        identity = self._ask_primary(conninfo, "IDENTIFY_SYSTEM").split("|")
+        history = self._ask_primary(conninfo, f"TIMELINE_HISTORY {int(identity[1])}") if identity[1:] else ""
+        ends = {timeline: _parse_lsn(end) for timeline, end in _TIMELINE_END.findall(history)}
+        control = self._read_control_data()
+        # The first position is the start of a record, and the second is the end of one.
+        checkpoint = _parse_lsn(control["Latest checkpoint location"]) + 1
+        recovered = _parse_lsn(control["Minimum recovery ending location"])
+        applied = (
+            (control["Latest checkpoint's TimeLineID"], checkpoint),
+            (control["Min recovery ending loc's timeline"], recovered),
+        )
+        return any(timeline in ends and position > ends[timeline] for timeline, position in applied)
+
+    def _ask_primary(self, conninfo: str, command: str) -> str:
+        """Return the output of a replication command, or "" if it fails."""
+        try:
+            return self.run_client("psql", conninfo, "-XAtc", command, seconds=_QUERY_SECONDS).stdout
+        except subprocess.TimeoutExpired:
+            return ""
 
     def read_conninfo(self) -> str:
         """Return the primary_conninfo of the configuration files."""
@@ -197,6 +226,11 @@ def find_instances(cib: _Element, node: str) -> list[Instance]:
         for primitive in query.primitives()
         if query.agent(primitive).spec == AGENT
     ]
+
+
+def _parse_lsn(text: str) -> int:
+    high, _, low = text.partition("/")
+    return int(high, 16) << 32 | int(low, 16)
 
 
 def describe_error(result: subprocess.CompletedProcess[str]) -> str:

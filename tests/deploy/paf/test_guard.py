@@ -82,6 +82,41 @@ def test_crashed_standby_is_recovered(site: Site) -> None:
     assert node.read_state() == "shut down in recovery"
 
 
+def promote_primary_again(site: Site) -> None:
+    """Move the primary to a new timeline, as a failover does."""
+    site.stop(site.primary)
+    (site.primary.datadir / "standby.signal").touch()
+    site.start(site.primary)
+    site.run(site.primary, "pg_ctl", "promote", "-D", str(site.primary.pgdata))
+
+
+@pytest.mark.parametrize("failovers", [1, 2])
+def test_crashed_standby_of_an_earlier_timeline_is_recovered(site: Site, failovers: int) -> None:
+    node = site.clone()
+    site.follow(node)
+    site.stop(node, "immediate")
+    for _ in range(failovers):
+        promote_primary_again(site)
+    guard(node)
+    site.follow(node)
+
+
+def test_primary_that_crashed_after_its_demotion_is_disabled(site: Site) -> None:
+    node = site.clone()
+    promote_primary_again(site)
+    site.start(node)
+    site.query(node, "SELECT pg_switch_wal()")
+    site.query(node, "INSERT INTO rows VALUES ('unreplicated')")
+    site.stop(node)
+    site.stop(site.primary)
+    (node.datadir / "standby.signal").touch()
+    site.start(node)
+    site.stop(node, "immediate")
+    site.start(site.primary)
+    guard(node)
+    assert not node.control_file.exists()
+
+
 def test_new_running_and_cleanly_stopped_instances_pass_without_a_primary(site: Site) -> None:
     node = site.clone()
     site.stop(site.primary)

@@ -180,19 +180,24 @@ class Scenario:
             returned.set()
         self._check_failover(replicated, injected)
 
-    def isolate_primary_until_demoted(self) -> None:
-        """Isolate the primary of PAF, delay its power-off until it is a standby, and check the failover."""
-        victim, replicated, demoted = self._primary, self._wait_for_replicas(), threading.Event()
-        self._cluster.before_power_off = lambda _host: demoted.wait()
-        injected = time.monotonic()
+    def isolate_primary_until(self, action: str) -> None:
+        """Isolate the primary of PAF, delay its power-off until it has finished an action, and check the failover."""
+        victim, replicated, finished = self._primary, self._wait_for_replicas(), threading.Event()
+        self._cluster.before_power_off = lambda _host: finished.wait()
+        injected, events = time.monotonic(), EventLog([victim])
+
+        def has_finished() -> bool:
+            results = events.find(EventId.OPERATION_RESULT, victim)
+            return any((event["resource"], event["action"]) == ("db-server", action) for event in results)
+
         with self._cluster.partition(victim):
             try:
                 # The demotion would otherwise wait for `wal_sender_timeout`.
                 query = "SELECT pg_terminate_backend(pid) FROM pg_stat_replication"
                 victim.run("runuser", "-u", "postgres", "--", "psql", "-c", query, check=True)
-                wait_for("the demotion", victim.place(f"{_POSTGRESQL_DATA}/standby.signal").exists, 55)
+                wait_for(f"the primary's {action}", has_finished, 55, 0.05)
             finally:
-                demoted.set()
+                finished.set()
             self._check_failover(replicated, injected)
 
     def stall_primary_repeatedly(self, *faults: Fault) -> None:
@@ -223,7 +228,7 @@ class Scenario:
         self._failovers[-1] = replace(failover, readmitted=time.monotonic())
 
     def returns_as_standby(self, victim: Host) -> bool:
-        """Wait for a fenced primary of PAF, and return whether it runs again, as it does after a finished demotion."""
+        """Wait for a fenced primary of PAF, and return whether it runs again, as it does after a clean stop."""
 
         def find_state() -> re.Match[str] | None:
             states = rf"needs a rebuild on {victim.name}|(?P<runs>Unpromoted: .*\b{victim.name}\b)"

@@ -32,9 +32,11 @@ def test_only_long_or_repeated_stalls_and_a_power_loss_are_fenced() -> None:
 
 
 @pytest.mark.timeout(900)
-def test_primary_that_was_fenced_after_its_demotion_is_reported_and_rebuilt() -> None:
+@pytest.mark.parametrize(("action", "runs_again"), [("demote", False), ("stop", True)])
+def test_primary_that_was_fenced_after_its_demotion_is_reported_and_rebuilt(action: str, runs_again: bool) -> None:
     with Scenario.start(RECIPES["paf"]) as scenario:
         former = scenario.primary
-        scenario.isolate_primary_until_demoted()
+        scenario.isolate_primary_until(action)
+        assert scenario.returns_as_standby(former) is runs_again
         scenario.recover_node()
         assert list(former.place("/var/lib/postgresql/17").glob("main.old-*"))

@@ -15,10 +15,10 @@ from hashell.stack.pengine import (
     Variant,
     WorkingSet,
     is_disabled,
+    is_paf,
     parse_role,
     threshold_reached,
 )
-from hashell.stack.pengine.replica_lists import is_paf
 from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.disabled_resources import add_dependents
 from hashell.status.dashboard.problem import Problem, abbreviate_names

@@ -17,6 +17,7 @@ _LIVE = "status/remedies/test_following_live.py::test_"
 _ABSENT = "lab/incidents/test_incidents.py::test_advised_command_brings_an_absent_node_back"
 _UNBLOCK = "health/test_unblock.py::test_unblock_starts_resources_on_a_lone_node_only_after_confirmation"
 _BROKEN_OFF = "lab/deploy/test_cluster_broken_off.py::test_interrupted_"
+_DIVERGED = "lab/databases/test_stalls.py::test_primary_that_was_fenced_after_its_demotion_is_reported_and_rebuilt"
 #: The suggestions that need real daemons or hosts, each with the test that runs the command in that situation.
 ELSEWHERE = [
     ("faults.RELOAD: corosync reload", f"{_LIVE}reload_and_restart_end_their_faults"),
@@ -66,6 +67,9 @@ ELSEWHERE = [
         "missing_nodes.find_excluded_nodes: resource rebuild",
         "lab/databases/test_paf_rounds.py::test_lost_primary_returns_as_a_standby_and_keeps_its_old_data",
     ),
+    ("inactive_resources.find_unscored_replicas: node standby", _DIVERGED),
+    ("inactive_resources.find_unscored_replicas: resource rebuild", _DIVERGED),
+    ("inactive_resources.find_unscored_replicas: node online", _DIVERGED),
 ]
 #: Texts that look like suggestions, but are none.
 NOT_ADVICE = [

@@ -96,6 +96,11 @@ def connecting() -> str:
     return cib(remote, states=state(1, under_way("far", "start").replace("Dummy", "remote")) + state(2))
 
 
+def diverged_standby() -> str:
+    states = state(1, ran("sql", "promote")) + state(2, ran("sql"), attrs={"master-sql": "-1"})
+    return cib(PROMOTABLE, states=states).replace("Dummy", "pgsqlms")
+
+
 HEALTHY = cib(WEB, states=RUNNING)
 LOST = state(1, ran("power")) + state(2, ran("web"), online=False)
 ALL_LOST = state(1, online=False) + state(2, online=False)
@@ -189,6 +194,7 @@ TROUBLES = {
     "lost gateway": trouble(incidents.lost_gateway("1", "0")),
     "not promoted": trouble(cib(PROMOTABLE, states=state(1, ran("sql")) + state(2, ran("sql")), quorum=False)),
     "no promotion score": trouble(cib(PROMOTABLE, states=state(1, ran("sql", "promote")) + state(2, ran("sql")))),
+    "diverged standby": trouble(diverged_standby()),
     "warning": trouble(cib(site(together=False))),
     "warnings": trouble(cib("".join(site(together=False, number=number) for number in range(1, 5)))),
 }

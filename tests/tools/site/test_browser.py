@@ -18,7 +18,7 @@ from tools.site.__main__ import build
 _HOST = "127.0.0.1"
 _TELEPHONE = (390, 844)
 _PAGES = {
-    "index.html": "A tour in five commands",
+    "index.html": "A real cluster",
     "start/tutorial.html": "Start three nodes",
     "migrate/pcs.html": "pcs status",
     "search.html?q=virtual+IP": "Web server with a virtual IP",

@@ -101,7 +101,8 @@ def find_unscored_replicas(ws: WorkingSet) -> Iterator[Problem]:
             yield Problem(what, f"why {top.id}", "; check their replication, and see {}", "resource", top.id)
         for name in sorted(name for name, value in scores if value < 0) if is_paf(top) else ():
             what = f"{top.id} on {name} does not follow the primary, so it cannot be promoted"
-            advice = f"; if it does not catch up, run `node standby {name}`, {{}} and `node online {name}`"
+            standby = f"`node standby {name}` (which moves all resources off that node)"
+            advice = f"; if it does not catch up, run {standby}, {{}} and `node online {name}`"
             yield Problem(what, f"resource rebuild {top.id} {name}", advice, "resource", top.id, name)
 
 

@@ -5,7 +5,7 @@
  *
  * Replication is synchronous, and the agent keeps no record. When its standby is gone, a primary writes alone at once.
  * The properties exclude two kinds of write:
- * - those from a failure or a promotion until the DC has dealt with the standby
+ * - those from a failure or a promotion until the DC has dealt with the standby, which needs no fencing
  * - all writes until the DC has dealt with a predecessor that does not maintain the list
  *
  * A committed list survives (merge.pml, witness.pml). Every DC knows the pending actions, and takes an instance for
@@ -25,9 +25,10 @@
 byte list = ABSENT, committed_list = ABSENT;
 
 /* The instances. */
-mtype = { stopped, standby, stopping, promoting, primary, demoting };
+mtype = { stopped, standby, stopping, promoting, primary, demoting, self_promoted };
 mtype role[2] = stopped;  /* as the DC knows it */
 bool has_failed[2];       /* it has crashed or lost power, and the DC does not know yet */
+bool is_lost[2];          /* the fencing hold of a failed standby has ended, but the fencing may never succeed */
 bool lacks_score[2];      /* its agent has found it behind the primary */
 bool is_linked;           /* the standby has caught up, and the primary waits for it in every write */
 bool is_stale[2];
@@ -56,11 +57,13 @@ bool must_void;  /* it has replaced a foreign `dc-version`, but not yet deleted 
 #endif
 
 #if defined(WITHOUT_FAILURE_REMOVAL)
-#define HAS_DROPPED_OUT(m) lacks_score[m]
+#define HAS_DROPPED_OUT(m) (is_lost[m] || lacks_score[m])
 #elif defined(WITHOUT_SCORE_REMOVAL)
-#define HAS_DROPPED_OUT(m) (role[m] == stopped)
-#else
+#define HAS_DROPPED_OUT(m) (role[m] == stopped || is_lost[m])
+#elif defined(WITHOUT_LOSS_REMOVAL)
 #define HAS_DROPPED_OUT(m) (role[m] == stopped || lacks_score[m])
+#else
+#define HAS_DROPPED_OUT(m) (role[m] == stopped || is_lost[m] || lacks_score[m])
 #endif
 #define MUST_REMOVE(m) (IS_LISTED(m) && HAS_DROPPED_OUT(m) && MAY_BE_PRIMARY(1 - m))
 
@@ -71,8 +74,9 @@ bool must_void;  /* it has replaced a foreign `dc-version`, but not yet deleted 
 #endif
 
 /* The DC knows the true state of this instance, and has nothing to change for it. */
-#define IS_SETTLED(m) (!has_failed[m] && role[m] != stopping && !MUST_REMOVE(m) && !MUST_ADOPT(m) && \
-                       (role[m] != standby || !MAY_BE_PRIMARY(1 - m) || is_linked || lacks_score[m]))
+#define IS_SETTLED(m) (has_failed[m] == is_lost[m] && role[m] != stopping && role[m] != self_promoted && \
+                       !MUST_REMOVE(m) && !MUST_ADOPT(m) && \
+                       (role[m] != standby || !MAY_BE_PRIMARY(1 - m) || is_linked || is_lost[m] || lacks_score[m]))
 
 #ifdef WITHOUT_DEMOTION_WAIT
 #define STOP_NEEDS_REMOVAL (role[PEER] == promoting || role[PEER] == primary)
@@ -83,10 +87,10 @@ bool must_void;  /* it has replaced a foreign `dc-version`, but not yet deleted 
 #ifdef WITHOUT_STOP_EXCLUSION
 #define IS_STAYING (role[n] == standby || role[n] == stopping)
 #else
-#define IS_STAYING (role[n] == standby && stop[n] == idle)
+#define IS_STAYING (role[n] == standby && stop[n] == idle && !is_lost[n])
 #endif
 
-#define PROMOTION_LIST (IS_ALLOWED(PEER) && role[PEER] == standby -> BOTH : ONLY(n))
+#define PROMOTION_LIST (IS_ALLOWED(PEER) && role[PEER] == standby && !is_lost[PEER] -> BOTH : ONLY(n))
 
 /* A write of an unchanged value also waits for the commit. */
 #ifdef WITHOUT_RENEWAL
@@ -102,7 +106,8 @@ inline write_and_await(value, step) {
 #define COMMIT(step) step = (step == written -> granted : step)
 
 inline end_role(m, next) {
-    role[m] = next; has_failed[m] = false; is_linked = false; lacks_score[0] = false; lacks_score[1] = false;
+    role[m] = next; has_failed[m] = false; is_lost[m] = false;
+    is_linked = false; lacks_score[0] = false; lacks_score[1] = false;
     check[0] = idle; check[1] = idle; promotion[m] = idle; stop[m] = idle
 }
 
@@ -117,6 +122,8 @@ end:
     :: d_step { role[n] == stopped -> printf("node %d starts its instance\n", n); role[n] = standby }
     :: d_step { role[n] != stopped && !has_failed[n] ->
         printf("the instance of node %d fails\n", n); has_failed[n] = true; break_link() }
+    :: d_step { has_failed[n] && role[n] == standby && !is_lost[n] ->
+        printf("the fencing hold of node %d ends\n", n); is_lost[n] = true; promotion[n] = idle }
     :: d_step { has_failed[n] ->
         printf("node %d is recorded as stopped or fenced\n", n);
 #ifdef WITHOUT_PRIMARY_ENTRY
@@ -126,6 +133,15 @@ end:
     :: d_step { role[n] == stopping && !has_failed[n] -> printf("node %d has stopped\n", n); end_role(n, stopped) }
     :: d_step { role[n] == promoting && !has_failed[n] -> printf("node %d is promoted\n", n); role[n] = primary }
     :: d_step { role[n] == demoting && !has_failed[n] -> printf("node %d is demoted\n", n); end_role(n, standby) }
+
+    /* A service that starts as a primary when its host boots. No client reaches it, unless the DC accepts it. */
+    :: d_step { role[n] == stopped && !IS_ALLOWED(n) && MAINTAINS ->
+        printf("a probe finds a primary on node %d\n", n); role[n] = self_promoted }
+#ifdef WITHOUT_ORDERED_PRIMARY
+    :: d_step { role[n] == self_promoted && !MAY_BE_PRIMARY(PEER) && !HAS_PLAN ->
+        printf("the DC lists that primary\n"); role[n] = primary; list = ONLY(n) }
+#endif
+    :: d_step { role[n] == self_promoted && !has_failed[n] -> printf("the DC demotes it\n"); role[n] = standby }
 
     /* Replication. */
     :: d_step { FOLLOWS(n) && WRITES(PEER) && !is_linked ->
@@ -141,7 +157,7 @@ end:
 
     /* A promotion. The scheduler may plan it while the old primary is still running. */
     :: d_step { role[n] == primary -> printf("the DC demotes node %d\n", n); role[n] = demoting }
-    :: d_step { MAINTAINS && !HAS_PLAN && role[n] == standby && IS_ALLOWED(n) ->
+    :: d_step { MAINTAINS && !HAS_PLAN && role[n] == standby && !is_lost[n] && IS_ALLOWED(n) ->
         printf("the DC plans to promote node %d\n", n); promotion[n] = intended }
 #ifdef WITHOUT_LIST_CHECK
     :: d_step { promotion[n] == intended && !MAY_BE_PRIMARY(PEER) ->

@@ -1,8 +1,9 @@
 """A replica whose agent knows nothing about staleness, and the base class of the others.
 
 The agent offers every running instance for promotion, unless it cannot follow a running primary. The replication is
-synchronous: the primary waits for each replica that has caught up, and writes alone as soon as that one is stopped. It
-waits for a failed one until the cluster has noticed that, as MariaDB does with a safe timeout.
+semi-synchronous, as MariaDB's is: the primary waits for each replica that has caught up, and writes alone as soon as
+that one is stopped, or after a timeout. It asks nobody. A failover may therefore lose its writes until the cluster has
+had the chance to notice the missing replica, which is judged without the cluster's records.
 """
 
 from __future__ import annotations
@@ -11,7 +12,6 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.model.replica_list import read_lists
 from hashell.model.result_codes import OcfCode
 from hashell.ra.agent_types import AgentJob
 from tests.simulation.sites import PAIRED_NODES, REPLICATED
@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 SCORE = f"master-{REPLICATED}"
-_COMMIT_SECONDS = 3.0
+WRITE_TIMEOUT = 10.0  #: MariaDB's default
+#: The time that a working partition gets to record a lost replica, besides the fencing hold. An idle one needs less.
+_RECORDING_SECONDS, _IDLE_SECONDS = 15.0, 3.0
 
 
 class Replica:
@@ -33,8 +35,11 @@ class Replica:
         self.is_writable = False  #: its promotion has taken effect
         self.has_caught_up = False  #: with a primary, since it started
         self.is_link_broken = False  #: the network that it replicates over, but not the cluster's
-        self._is_stopped = False  # it has disconnected from the primary in an orderly way
-        self._listed_at: dict[str, float] = {}  # when this primary's CIB last named each node as current
+        self._is_awaited = False  # a primary waits for it, until the timeout
+        self._missing_since: float | None = None
+        self._left_by: Replica | None = None  # the primary that writes without it, until the cluster must know that
+        self._is_reported = False  # its agent has found it stopped or behind
+        self._blind_at = self._busy_at = 0.0  # when the cluster last could not notice its absence, or was not idle
 
     # -- the server ------------------------------------------------------------------------------------------
 
@@ -61,28 +66,64 @@ class Replica:
         for peer in self.list_peers() if self.is_writable else ():
             if self.reaches(peer) and not peer.is_writable:
                 peer.data, peer.has_caught_up = self.data, True
+                peer._await()
+
+    def _await(self) -> None:
+        self._is_awaited, self._missing_since, self._is_reported = True, None, False
+        self._left_by = None if self.has_caught_up else self._left_by
 
     def list_copies(self) -> list[Replica] | None:
         """Return the peers that receive a write before it is acknowledged, or None if writes are blocked."""
-        now, manager = self._world.now, self.node.processes.get("cib")
-        listed = self._listed_at
-        if manager and manager.ready:
-            listed = read_lists(manager.core.document).get(REPLICATED, "").split()
-        self._listed_at |= dict.fromkeys(listed, now)
-        awaited = [name for name, seen in self._listed_at.items() if now < seen + _COMMIT_SECONDS]
-        peers = self.list_peers()
-        peers = [each for each in peers if each.has_caught_up or (each.node.name in awaited and not each._is_stopped)]
+        now = self._world.now
+        for peer in (each for each in self._list_followers() if not self.reaches(each)):
+            if peer._is_awaited and peer._missing_since is None:
+                peer._missing_since = peer._blind_at = peer._busy_at = now
+                peer._left_by = self if self._world.writer.is_current(peer) else peer._left_by
+            if peer._is_awaited and now >= peer._missing_since + WRITE_TIMEOUT:
+                peer._is_awaited = peer.has_caught_up = False
+            if peer._left_by is not None and self._must_be_noticed(peer):
+                peer._left_by = None
+        peers = [peer for peer in self._list_followers() if peer._is_awaited or peer.has_caught_up]
         return peers if all(map(self.reaches, peers)) else None
+
+    def _list_followers(self) -> list[Replica]:
+        return self.list_peers()
+
+    def _must_be_noticed(self, peer: Replica) -> bool:
+        """Return whether the cluster has had the chance to record that this primary does not reach a replica."""
+        world, now = self._world, self._world.now
+        ring = world.net.node(self.node.id) if self.node.ring_is_up else None
+        is_lost = ring is not None and peer.node.id not in ring.members
+        # One of two nodes, or any that ignores quorum, can still win the race to fence the other.
+        is_rival = is_lost and peer.node.ring_is_up and world.net.node(peer.node.id).quorate
+        is_rival |= is_lost and peer.node.up and world.settings.no_quorum_policy == "ignore"
+        if ring is None or not ring.quorate or is_rival or not (is_lost or peer._is_reported):
+            peer._blind_at = now
+        elif not all(self._is_working(world.hosts[each]) for each in ring.members):
+            peer._blind_at = now
+        if peer._blind_at == now or not world.is_idle():
+            peer._busy_at = now
+        hold = float(dict(world.settings.options).get("dropout-tolerance", "6s").removesuffix("s"))
+        return now > peer._busy_at + _IDLE_SECONDS or (is_lost and now > peer._blind_at + hold + _RECORDING_SECONDS)
+
+    def _is_working(self, host: Node) -> bool:
+        """Return whether a member runs its daemons, and can store a change."""
+        has_daemons = host.id in self._world.voters or any(c.ctx.dc for c in self._world.controllers([host.id]))
+        return host.up and has_daemons and host.thaws_at <= self._world.now and host.machine.disk.blocked is None
 
     def crash(self) -> None:
         """End the server. Its disk keeps the data."""
+        self._is_awaited &= not self.primary
         self.primary = self.is_writable = self.has_caught_up = False
 
     def _become_writable(self) -> None:
         if not self.is_writable:
+            if self._left_by is not None and self._left_by.data & ~self.data:
+                self._world.note(f"{self.node.name} lacks writes that {self._left_by.node.name} took unnoticed")
+                self.data |= self._left_by.data
             self._world.writer.check_promotion(self)
             self.is_writable = self.has_caught_up = True
-            self._listed_at = {}
+            self._await()
 
     # -- what the checks need to know ------------------------------------------------------------------------
 
@@ -94,14 +135,16 @@ class Replica:
     @property
     def is_waiting(self) -> bool:
         """Whether writes will resume at the end of a timeout of the server."""
-        return False
+        return self.is_writable and any(peer._is_awaited and not self.reaches(peer) for peer in self._list_followers())
 
     # -- the agent -------------------------------------------------------------------------------------------
 
     def record_start(self, action: str) -> None:
-        if action in ("start", "stop"):
-            is_connected = any(peer.is_writable and peer.reaches(self) for peer in self.list_peers())
-            self._is_stopped = action == "stop" and self.has_caught_up and is_connected
+        primaries = [peer for peer in self.list_peers() if peer.primary]
+        if action == "start" and not primaries:
+            self._await()
+        elif action == "stop" and all(peer.reaches(self) for peer in primaries):
+            self._is_awaited = False
         if action == "promote":
             self._world.judge.promoting(self.node)
             self.primary = self.is_running
@@ -129,6 +172,7 @@ class Replica:
             for peer in self.list_peers():
                 peer.replicate()
             is_behind = not self.has_caught_up and any(peer.is_writable for peer in self.list_peers())
+            self._is_reported |= is_behind or not self.is_running
             score = "10" if self.primary else "-1" if is_behind else "5"
             self._world.update_attribute(self.node, self.node, SCORE, score if self.is_running else None)
         return self._add_role(action, code)
@@ -155,6 +199,9 @@ class PairedReplica(Replica):
     @property
     def peer(self):
         return next(each for each in self.list_peers() if each.node.name in PAIRED_NODES)
+
+    def _list_followers(self) -> list[Replica]:
+        return []  # each kind has its own rules for waiting
 
     def finish(self, job: AgentJob, code: int, seconds: float, done: Callable[[int | None], None]) -> None:
         async def run() -> None:

@@ -65,6 +65,42 @@ def test_a_replica_that_was_stopped_waits_for_the_current_one(start, layout):
     assert run.wait_for_primary("n2")
 
 
+@pytest.mark.parametrize("layout", ["nodes=2", "nodes=2 voters=1", "nodes=3"])
+def test_a_lost_standby_is_outdated_even_if_it_cannot_be_fenced(start, layout):
+    run = start(layout)
+    run.cluster.power.failing = 1.0
+    run.perform("fault dead_host node=n2 wait=40")
+    assert run.cluster.writer.is_served
+    run.cluster.judge.touch(*run.cluster.nodes)
+    for node in (each for each in reversed(run.cluster.nodes.values()) if each.up):
+        run.cluster.set_standby(node, True)
+        run.cluster.net.run(15.0)
+    run.cluster.power.failing = 0.0
+    run.perform("fault repaired_host node=n2")
+    assert not run.wait_for_primary("n2", 90.0) and run.cluster.holders(REPLICATED) == ["n2"]
+
+
+def test_a_standby_that_returns_during_the_fencing_hold_stays_listed(start):
+    run = start("nodes=3 dropout-tolerance=20s")
+    run.perform("fault frozen_node node=n2 seconds=8 wait=0")
+    assert not run.cluster.net.run_until(lambda: run.read_list("n1") != "n1 n2 n3", 30.0)
+
+
+@pytest.mark.parametrize("winner", ["n1", "n2"])
+def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_standby(start, winner):
+    run = start()
+    run.cluster.power.failing = 1.0
+    run.perform("fault isolation node=n1 seconds=60 wait=4")
+    assert run.read_list("n1") == "n1" and run.read_list("n2") == "n1 n2"
+    loser = "n2" if winner == "n1" else "n1"
+    run.perform(
+        f"fault power_loss node={loser} seconds=20 wait=0", f"operation confirm subject={loser} through={winner}"
+    )
+    assert run.wait_for_primary(winner)
+    run.perform("recover")
+    assert run.read_list("n1") == "n1 n2"
+
+
 def lose_n1_during_the_return_of_n2(run, has_cib_manager):
     run.perform("fault dead_host node=n2 wait=15", "fault repaired_host node=n2 wait=0")
     net, n2 = run.cluster.net, run.cluster.nodes[2]

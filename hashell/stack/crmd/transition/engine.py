@@ -128,7 +128,7 @@ class TransitionEngine:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._remote_batch.expect(graph)
-        self.replicas.start(graph)
+        self.replicas.start(graph, self.fencing_hold.nodes)
         self.ctx.log(
             "notice",
             f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})",
@@ -148,6 +148,7 @@ class TransitionEngine:
         if self.graph.complete:
             self.restart("Fencing hold ended")
         else:
+            self.replicas.remove_lost(self.graph, self.fencing_hold.nodes)
             self.graph.release(filter(self.owns, actions))
             self.advance()
 

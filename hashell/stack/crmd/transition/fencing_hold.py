@@ -83,6 +83,11 @@ class FencingHold:
         """Whether the fencing of any node is being held."""
         return bool(self._held)
 
+    @property
+    def nodes(self) -> Collection[str]:
+        """The nodes whose fencing is being held."""
+        return self._held.keys()
+
     def list_holds(self) -> Iterator[Hold]:
         """Yield the holds in progress, for the DC's list of waits."""
         for name, held in self._held.items():

@@ -5,7 +5,7 @@ See docs/internals/replicas.md.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 
 from lxml import etree
@@ -41,8 +41,8 @@ class ReplicaKeeper:
         for resource in list(self._blocked):
             self._unblock(resource)
 
-    def start(self, graph: Transition) -> None:
-        """Make the changes that are due at the start of a transition."""
+    def start(self, graph: Transition, held: Collection[str]) -> None:
+        """Make the changes that are due at the start of a transition. `held` names the nodes with a fencing hold."""
         self._values = {plan.resource: plan.stored for plan in graph.replica_plans}
         self._behind.clear()
         promoted = [base_name(action.resource_id) for action in graph.actions.values() if action.task == "promote"]
@@ -50,9 +50,30 @@ class ReplicaKeeper:
             if plan.resource in self._blocked and not any(name in promoted for name in plan.primitives):
                 self._unblock(plan.resource)
             if plan.wanted != plan.stored or plan.resource in self._uncommitted:
-                self._commit(plan.resource, plan.wanted)
+                self._update(plan.resource, plan.wanted, graph)
             if plan.misplaced_score:
                 self._move_score(*plan.misplaced_score)
+        self.remove_lost(graph, held)
+
+    def remove_lost(self, graph: Transition, held: Collection[str]) -> None:
+        """Remove the lost standbys whose fencing is not `held`.
+
+        This does not wait for the fencing, which can fail for as long as the primary writes alone. If two nodes are
+        cut apart and the standby wins their race, the commit of its promotion outranks this change.
+        """
+        for plan in graph.replica_plans:
+            listed = (self._values.get(plan.resource) or "").split()
+            remaining = [node for node in listed if node in held or node not in plan.lost]
+            if remaining != listed:
+                first = listed[0] if plan.starts_with_primary else ""
+                self._update(plan.resource, format_nodes(remaining, first), graph)
+
+    def _update(self, resource: str, value: str | None, graph: Transition) -> None:
+        """Write a list, and commit it unless this is one of two nodes, which must first fence the other."""
+        if value is None or self._ctx.has_third_vote or not any(a.removes_node for a in graph.actions.values()):
+            self._commit(resource, value)
+        elif value != self._values.get(resource):
+            self._write(resource, value)
 
     def record_scores(self, diff: etree._Element) -> None:
         """Remember the negative promotion scores in a CIB change, by which a monitor reports a stale replica."""
@@ -87,7 +108,8 @@ class ReplicaKeeper:
         names = {name for plan in graph.replica_plans if plan.needs_review for name in plan.primitives}
         # A failed fencing and the notifications before it change nothing, and its retry has its own interval.
         changes = (a for a in graph.actions.values() if a.executed and not a.failed and a.task != "notify")
-        return bool(names) and any(a.removes_node or base_name(a.resource_id) in names for a in changes)
+        is_due = bool(names or self._uncommitted)
+        return is_due and any(a.removes_node or base_name(a.resource_id) in names for a in changes)
 
     def _delay_promotion(self, plan: ListPlan, node: str, release: Release) -> bool:
         listed = self._values.get(plan.resource)

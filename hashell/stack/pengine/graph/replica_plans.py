@@ -115,9 +115,9 @@ class _Replicas:
         listed = self._list_remaining(primary_node)
         wanted = format_nodes(listed, primary_node.name if plan.starts_with_primary else "")
         plan = plan._replace(wanted=wanted, primary=primary_node.name if self._is_primary_staying else "")
-        is_standby_lost = any(node.unclean and node.name in listed for node in self._ws.nodes)
+        plan = plan._replace(lost=tuple(node.name for node in self._ws.nodes if node.unclean and node.name in listed))
         is_complete = set(assigned) <= set(listed)
-        if is_standby_lost or (not is_complete and _list_actions(clone)):
+        if plan.lost or (not is_complete and _list_actions(clone)):
             plan = plan._replace(needs_review=True)
         candidates = [node for node in self._instances if node.name not in listed and self._may_return(node)]
         if not candidates or not primary.managed or _list_actions(primary):
@@ -141,7 +141,7 @@ class _Replicas:
     def _has_dropped_out(self, node: Node | None) -> bool:
         """Return whether a standby is known to miss the primary's writes, or is about to.
 
-        A lost node stays until it is fenced. If two nodes are cut apart, it may be the one that survives.
+        The DC decides on a lost node, which stays listed during its fencing hold.
         """
         if node is None:
             return True

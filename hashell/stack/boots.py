@@ -1,7 +1,12 @@
 """Decides whether a fencing has ended a node's current boot, for the controller and the fencer. No I/O.
 
 A fence device acts after the request, so it ends the boot that was known at the request, with all its processes. It
-proves nothing about a later boot. See rule R3 in docs/internals/controller.md.
+proves nothing about a later boot. See rule R3 in docs/internals/controller.md. Both daemons use these terms:
+
+- A *boot* is one run of a host, which has an id. The counterpart of a remote node is its connection.
+- A process *appears* when it enters its CPG group. Until it announces its boot's id, it may belong to a new boot.
+- A node *joins* when it enters the membership, with a new boot or after a partition.
+- A fencing *ends* a boot that appeared before the fencing was *requested*.
 """
 
 from __future__ import annotations
@@ -13,7 +18,7 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.model.values.scalars import integer_of
-from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, BOOT, CAME_SINCE
+from hashell.stack.wire.stonithd.messages import BOOT, FOR_EARLIER_BOOT, FOR_THIS_BOOT, NEW_BOOT_SINCE
 from hashell.stack.wire.stonithd.operation import A_HUMAN
 
 
@@ -69,9 +74,9 @@ class Boot:
 class FencingTiming(NamedTuple):
     """The evidence in a fencer's notification about which boot of the target was fenced."""
 
-    came_since: bool = False  #: this node is the target and joined after the request
-    back_since: float | None = None  #: another node is the target and may have been back since this time
-    asked_since: bool = False  #: this node is the target, and the request was for its current boot
+    is_for_earlier_boot: bool = False  #: this node is the target and joined after the request
+    new_boot_since: float | None = None  #: another node is the target, and may have booted since this time
+    is_for_this_boot: bool = False  #: this node is the target, and the request was for its current boot
     boot: str = ""  #: the id of the boot that was ended, if the fencer knows it and has seen no later one
     is_manual: bool = False  #: a user has confirmed that the target was down
 
@@ -79,16 +84,16 @@ class FencingTiming(NamedTuple):
     def of(cls, notification: etree._Element, fencers: int) -> FencingTiming:
         """Parse a notification. `fencers` counts the client's connections to the fencer so far.
 
-        A restarted fencer has forgotten when this node joined, so only the first can report `came_since`.
+        A restarted fencer has forgotten when this node joined, so only the first can report `is_for_earlier_boot`.
         """
         return cls(
-            came_since=CAME_SINCE in notification.attrib and fencers <= 1,
-            back_since=integer_of(notification, BACK_SINCE) if BACK_SINCE in notification.attrib else None,
-            asked_since=ASKED_SINCE in notification.attrib,
+            is_for_earlier_boot=FOR_EARLIER_BOOT in notification.attrib and fencers <= 1,
+            new_boot_since=integer_of(notification, NEW_BOOT_SINCE) if NEW_BOOT_SINCE in notification.attrib else None,
+            is_for_this_boot=FOR_THIS_BOOT in notification.attrib,
             boot=notification.get(BOOT, ""),
             is_manual=notification.get("st_delegate") == A_HUMAN,
         )
 
-    def may_precede(self, arrival: float) -> bool:
-        """Return whether the fencer suspects a return of the target, and the request is no later than `arrival`."""
-        return self.back_since is not None and self.back_since <= arrival
+    def may_precede(self, appeared_at: float) -> bool:
+        """Return whether the fencer suspects a new boot, and the request is no later than `appeared_at`."""
+        return self.new_boot_since is not None and self.new_boot_since <= appeared_at

@@ -100,7 +100,7 @@ class Controller(StateMachine):
         """
         self._turn(now)
         self.lrm.state.registered.update(registered or {})
-        self.fencing.began = now
+        self.fencing.started_at = now
         self.ctx.raise_input("STARTUP")
         return self._finish()
 

@@ -145,16 +145,17 @@ def peer_lost(drive: OwnedOperation, host: str) -> list[Effect]:
     return []
 
 
-def covers_current_loss(drive: OwnedOperation, ring: MembershipView) -> bool:
-    """Return whether the fencing operation in progress also satisfies a repeated request to fence its target.
+def ends_current_boot(drive: OwnedOperation, ring: MembershipView) -> bool:
+    """Return whether the operation in progress ends its target's current boot, and so satisfies a repeated request.
 
     An operation that has not started always does. A started one does if it uses no fencing levels and the target has
-    stayed out of the cluster since the action was sent. Otherwise the target may have rejoined and failed again.
+    not joined since the action was sent. Otherwise a later boot may have joined and failed.
     """
     if not drive.started:
         return True
-    absent = drive.op.target not in ring and drive.life == ring.life(drive.op)
-    return absent and (bool(drive.peer) or drive.resetting) and not drive.levels
+    is_same_boot = drive.op.target not in ring and drive.boot_key == ring.get_boot_key(drive.op)
+    is_acting = bool(drive.peer) or drive.resetting
+    return is_same_boot and is_acting and not drive.levels
 
 
 def _describe_action(drive: OwnedOperation) -> str:

@@ -33,7 +33,14 @@ from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJ
 from hashell.stack.stonithd.self_fencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, BOOT, CAME_SINCE, CallOption, find_data
+from hashell.stack.wire.stonithd.messages import (
+    BOOT,
+    FOR_EARLIER_BOOT,
+    FOR_THIS_BOOT,
+    NEW_BOOT_SINCE,
+    CallOption,
+    find_data,
+)
 from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, SUCCESS, FenceOp, Outcome, State
 
 
@@ -96,7 +103,7 @@ class Operations:
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_restarted(twin)
         drive = self._owned.get(twin.id)
-        return drive is not None and coordinator.covers_current_loss(drive, self._ring)
+        return drive is not None and coordinator.ends_current_boot(drive, self._ring)
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
         """Ask another fencer to coordinate the fencing of this node."""
@@ -122,8 +129,8 @@ class Operations:
         request, and the coordinator must be a hashell fencer, which is known to report its results.
         """
         if op.origin == self.local:
-            return not op.outvoted
-        return op.arrival is not None and bool(self._ring.get_fencer(op.origin).mark)
+            return not op.has_lost_quorum
+        return op.join is not None and bool(self._ring.get_fencer(op.origin).mark)
 
     def _start_coordinating(
         self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str
@@ -142,7 +149,7 @@ class Operations:
         )
         member = self._execution.is_member(op.target)
         drive.fences_itself, drive.last = self._self_fencing.check_watchdog(op.target, member=member)
-        drive.reset_seconds = self._self_fencing.compute_remaining_wait(op.target, op.heard_at)
+        drive.reset_seconds = self._self_fencing.compute_remaining_wait(op.target, op.learned_at)
         drive.stall = self._self_fencing.detection
         drive.mark = self._ring.get_fencer(op.target).mark
         drive.awaits_all = op.action != "on" and self._power_ons.is_outstanding(op.target) and needless() is None
@@ -164,7 +171,7 @@ class Operations:
         """
         if drive.tell is None:
             return effects
-        drive.life = self._ring.life(drive.op)
+        drive.boot_key = self._ring.get_boot_key(drive.op)
         seconds, drive.tell = drive.tell, None
         effects = effects + self._extend_timeout(drive.op.id, seconds)
         usual = TIMEOUT_SHARE * drive.base_timeout
@@ -297,14 +304,14 @@ class Operations:
                 told.set(
                     "st_clientid", ""
                 )  # A controller skips the results of its own requests, and may have resigned.
-            if op.arrival is not None or is_this_boot or op is self._survived:
-                told.set(ASKED_SINCE, "true")
+            if op.join is not None or is_this_boot or op is self._survived:
+                told.set(FOR_THIS_BOOT, "true")
             elif reset and self._ring.predates_this_fencer(op):
-                told.set(CAME_SINCE, "true")
+                told.set(FOR_EARLIER_BOOT, "true")
         elif op.delegate != A_HUMAN and (remote or self._ring.may_have_restarted(op)):
             # If the whole node restarted, omit the time, because we may have read the request late.
-            whole = self._ring.has_new_boot(op) and not self._ring.get_fencer(op.target).respawned
-            told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
+            has_rebooted = self._ring.has_new_boot(op) and not self._ring.get_fencer(op.target).respawned
+            told.set(NEW_BOOT_SINCE, "0" if has_rebooted else str(int(op.learned_at)))
         elif op.delegate != A_HUMAN and op.boot:
             told.set(BOOT, op.boot)
         return told

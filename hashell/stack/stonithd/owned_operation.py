@@ -69,7 +69,7 @@ class OwnedOperation:
     refusals: int = 0  # times the target reported having no watchdog device
     mark: str = ""  # process mark of the target's fencer at the time of the request
     returns: int = 0  # times that fencer returned as a new process since the reset request
-    life: tuple[int, float] = (0, 0)  # the target's incarnation at the last delegation; set by the caller
+    boot_key: tuple[int, float] = (0, 0)  # identifies the target's boot at the last delegation; set by the caller
     awaits_all: bool = False  # a peer may be switching the target on, and has stopped once it has answered
     power_ons: list[tuple[str, str]] = field(default_factory=list)  # (device, peer) for the caller to hand over
 

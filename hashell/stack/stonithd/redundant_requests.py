@@ -36,14 +36,14 @@ _OF_A_MEMBER, _OF_A_REMOTE_NODE = 60.0, 2.0
 class _LastFencing:
     """A node's last successful fencing, remembered to avoid fencing the node twice for one failure.
 
-    `asked` holds the ids of other clients' fencing requests that were pending then, which this fencing may also
+    `pending` holds the ids of other clients' fencing requests that were pending then, which this fencing may also
     satisfy.
     """
 
     by: FenceOp
-    at: float  #: by the clock of `FenceOp.heard_at`
+    at: float  #: by the clock of `FenceOp.learned_at`
     limit: float  # seconds for which it also satisfies controllers' later requests
-    asked: frozenset[str]
+    pending: frozenset[str]
 
 
 class RedundancyTracker:
@@ -61,7 +61,7 @@ class RedundancyTracker:
         The stored state later shows whether the operation has become unnecessary. If the action is `on` (unfencing),
         the target no longer counts as already fenced.
         """
-        op.heard_at = now
+        op.learned_at = now
         if op.action == "on":
             self._fenced.pop(op.target.lower(), None)
             for other in self._open():
@@ -72,18 +72,18 @@ class RedundancyTracker:
     def fenced(self, op: FenceOp, now: float, *, member: bool) -> None:
         """Remember that a node was fenced, so that duplicate requests to fence it can be skipped.
 
-        Nothing is remembered if the node may have rejoined before the result arrived.
+        Nothing is remembered if a later boot of the node may have joined before the result arrived.
         """
         name = op.target.lower()
         self._fenced.pop(name, None)
         pending = [other for other in self._history.ops.values() if other.pending and other.target.lower() == name]
-        known = self._quorate and not op.outvoted and not self._ring.may_have_restarted(op)
-        if not known or any(each.action == "on" for each in (op, *pending)):
+        ends_boot = self._quorate and not op.has_lost_quorum and not self._ring.may_have_restarted(op)
+        if not ends_boot or any(each.action == "on" for each in (op, *pending)):
             return
-        asked = frozenset(other.id for other in pending if other.client_id != op.client_id)
-        self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
+        others = frozenset(other.id for other in pending if other.client_id != op.client_id)
+        self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, others)
 
-    def heard(self, node: str) -> None:
+    def handle_join(self, node: str) -> None:
         """Record that a node has rejoined the cluster, so that it no longer counts as fenced."""
         self._fenced.pop(node.lower(), None)
 
@@ -103,7 +103,7 @@ class RedundancyTracker:
         if not quorate:
             self._fenced.clear()
             for op in self._open():
-                op.outvoted = True
+                op.has_lost_quorum = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
         """Return the result to report instead of fencing a node needlessly, or None if the fencing must run.
@@ -111,16 +111,25 @@ class RedundancyTracker:
         Fencing can be needless because the target has rejoined, or because another client's request has already fenced
         it.
         """
-        if op.action == "on" or op.arrival is None:
+        if op.action == "on" or op.join is None:
             return None
-        arrival, controller = self._ring.arrival(op.target), op.by_controller
-        if controller and op.target in self._ring and (op.lost or op.arrival != arrival):
+        if self._has_rejoined(op):
             return TARGET_REJOINED
-        if op.by_start_alone and op.target in self._ring:
-            return TARGET_REJOINED
-        done = self._fenced.get(op.target.lower())
-        if done is None or done.by.arrival != arrival or done.by.client_id == op.client_id:
-            return None
-        in_time = op.id in done.asked and (controller or op.action == done.by.action)
-        in_vain = controller and op.lost and op.heard_at - done.at <= done.limit
-        return ALREADY_FENCED if in_time or in_vain else None
+        return ALREADY_FENCED if self._is_boot_ended(op) else None
+
+    def _has_rejoined(self, op: FenceOp) -> bool:
+        """Return whether the target has joined since a request whose only reason was its loss or absence."""
+        if op.target not in self._ring:
+            return False
+        has_joined = op.was_absent or op.join != self._ring.get_join(op.target)
+        return op.by_start_alone or (op.by_controller and has_joined)
+
+    def _is_boot_ended(self, op: FenceOp) -> bool:
+        """Return whether another client's fencing has ended the boot that a request is for."""
+        last = self._fenced.get(op.target.lower())
+        if last is None or last.by.join != self._ring.get_join(op.target) or last.by.client_id == op.client_id:
+            return False
+        if op.id in last.pending and (op.by_controller or op.action == last.by.action):
+            return True
+        # The controller made its request before it heard of that fencing.
+        return op.by_controller and op.was_absent and op.learned_at - last.at <= last.limit

@@ -339,7 +339,7 @@ class Fencer(Operations):
             self._ring.fencer_left(name)
         for name in joined:
             self._ring.fencer_joined(name, resumed=name in resumed)
-            self._redundancy.heard(name)
+            self._redundancy.handle_join(name)
         effects = self._power_ons.handle_membership(members, joined, left)
         if any(name != self.local for name in joined):
             self._announced.clear()
@@ -392,7 +392,7 @@ class Fencer(Operations):
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         fencer = Process.from_greeting(element)
         if self._ring.identify(sender, fencer):
-            self._redundancy.heard(sender)
+            self._redundancy.handle_join(sender)
         effects = self._self_fencing.record_greeting(sender, element)
         effects += self._power_ons.handle_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
@@ -483,7 +483,7 @@ class Fencer(Operations):
         op.state = State.DONE if op.outcome.ok else State.FAILED
         op.delegate = data.get("st_delegate") or op.delegate
         # Since the operation was abandoned, the target's restarts were not tracked, unless it is this node.
-        if op.completed and (op.target.lower() != self.local.lower() or op.arrival is None):
+        if op.completed and (op.target.lower() != self.local.lower() or op.join is None):
             own = self._report_own_fencing() if self._note_own_fencing(op) else []
             own += self._power_ons.handle_result(op, at.now, is_witnessed=False)
             return own + self._clients.notify("st_notify_history", SUCCESS, None)

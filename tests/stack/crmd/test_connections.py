@@ -25,7 +25,7 @@ from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
-from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
+from hashell.stack.wire.stonithd.messages import FOR_EARLIER_BOOT, NEW_BOOT_SINCE
 from tests.support.patience import DEADLINE, until
 
 
@@ -258,7 +258,7 @@ async def test_fencing_notifications_are_reported_with_their_result_and_timing(s
         client.respond(request, etree.Element("answer", st_clientid="me"))
         if request.element.get("st_notify_activate") == "st_notify_fence":
             for target, status, rc in (("n2", 10, 1), ("n3", 0, 1), ("n5", 0, 0), ("n4", 0, 0)):
-                more = f'{BACK_SINCE}="7"' if target == "n5" else f'{CAME_SINCE}="true"' * (target == "n4")
+                more = f'{NEW_BOOT_SINCE}="7"' if target == "n5" else f'{FOR_EARLIER_BOOT}="true"' * (target == "n4")
                 text = FENCED.format(target=target, status=status, rc=rc, more=more)
                 client.event(etree.fromstring(text), notification=True)
 
@@ -277,5 +277,8 @@ async def test_fencing_notifications_are_reported_with_their_result_and_timing(s
     await link.close()
     await server.close()
     assert told[:2] == [("n2", False, FencingTiming()), ("n3", False, FencingTiming())]
-    assert told[2:] == [("n5", True, FencingTiming(back_since=7)), ("n4", True, FencingTiming(came_since=True))]
+    assert told[2:] == [
+        ("n5", True, FencingTiming(new_boot_since=7)),
+        ("n4", True, FencingTiming(is_for_earlier_boot=True)),
+    ]
     assert [event.values["rc"] for event in alerts] == ["1", "1", "0", "0"]

@@ -515,18 +515,20 @@ def test_node_that_rejoined_since_its_reboot_survives_if_the_dc_accepts_it(
     host.core.ctx.options = replace(host.core.ctx.options, fence_reaction=reaction)
     next(peer for peer in host.core.ctx.peers.active() if peer.name != host.name).make = make
     host.do(
-        lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, FencingTiming(came_since=True))
+        lambda core: core.fencing_notice(
+            host.name, "reboot", "n2", True, world.now, FencingTiming(is_for_earlier_boot=True)
+        )
     )
     assert host.alive is lives
 
 
-@pytest.mark.parametrize("asked_since", [False, True])
-def test_newly_joined_idle_node_exits_if_its_fencing_was_requested_after_the_join(asked_since: bool) -> None:
+@pytest.mark.parametrize("is_for_this_boot", [False, True])
+def test_newly_joined_idle_node_exits_if_its_fencing_was_requested_after_the_join(is_for_this_boot: bool) -> None:
     """It has lost access to its disks, and would otherwise be given resources."""
     world = cluster(3)
-    host, late = world.hosts[1], FencingTiming(asked_since=asked_since)
+    host, late = world.hosts[1], FencingTiming(is_for_this_boot=is_for_this_boot)
     host.do(lambda core: core.fencing_notice(host.name, "off", "n2", True, world.now, late))
-    assert host.alive is not asked_since
+    assert host.alive is not is_for_this_boot
 
 
 def test_refused_and_fenced_nodes_stay_down() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.stonithd.reboot_detection import Process
-from hashell.stack.wire.stonithd.messages import ASKED_SINCE
+from hashell.stack.wire.stonithd.messages import FOR_THIS_BOOT
 from hashell.stack.wire.stonithd.operation import State
 from tests.stack.stonithd.bus import GOOD, Bus, status
 
@@ -50,7 +50,7 @@ def test_target_that_gave_up_is_notified_of_its_fencing() -> None:
     controller = bus.client("n3")
     be_away(bus, "n3", 1.0)
     told = [event for event in bus.events[controller] if event.get("subt") == "st_notify_fence"]
-    assert status(told[-1]) == ("0", "0") and told[-1][0][0].get(ASKED_SINCE)
+    assert status(told[-1]) == ("0", "0") and told[-1][0][0].get(FOR_THIS_BOOT)
 
 
 def test_owner_that_lost_quorum_fails_the_operation_on_all_nodes() -> None:

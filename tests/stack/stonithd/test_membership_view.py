@@ -42,4 +42,4 @@ def test_restarted_target_and_its_peers_agree(before: str, after: str, is_unfenc
         for event in bus.events[client]
         for notification in event.iterfind(".//st_notify_fence[@st_device_action='off']")
     )
-    assert (peer.back_since is None, peer.boot == "A", target.asked_since) == (counts,) * 3
+    assert (peer.new_boot_since is None, peer.boot == "A", target.is_for_this_boot) == (counts,) * 3

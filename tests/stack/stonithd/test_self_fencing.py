@@ -14,7 +14,7 @@ from hashell.stack.stonithd.configuration import FencingConfiguration, read_conf
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing, format_timeouts
 from hashell.stack.stonithd.state_machine import Fencer
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, RESETS_IN, CallOption
+from hashell.stack.wire.stonithd.messages import FOR_EARLIER_BOOT, RESETS_IN, CallOption
 from tests.stack.stonithd.bus import GOOD, Bus, status
 
 OPTION = """<cib><configuration><crm_config><cluster_property_set id="o">
@@ -189,7 +189,7 @@ def test_reset_is_reported_as_soon_as_the_rebooted_node_joins() -> None:
         bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
     bus.run(0.1)
     assert status(bus.result(client)) == ("0", "0")
-    assert any(element.get(CAME_SINCE) for event in bus.events[controller] for element in event.iter())
+    assert any(element.get(FOR_EARLIER_BOOT) for event in bus.events[controller] for element in event.iter())
 
 
 def test_node_without_a_watchdog_must_leave_a_cluster_with_pacemaker_nodes() -> None:

@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import compact
 from hashell.stack.stonithd.topology import LevelKey
-from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE
+from hashell.stack.wire.stonithd.messages import FOR_EARLIER_BOOT, FOR_THIS_BOOT, NEW_BOOT_SINCE
 from hashell.stack.wire.stonithd.operation import Outcome
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
 
@@ -28,7 +28,7 @@ def test_peer_with_the_device_fences_and_all_nodes_record_it() -> None:
     assert compact(timeout) == ('<st-async-timeout-value t="st-async-timeout-value" st_callid="2" st_timeout="72"/>')
     assert (
         compact(notify)
-        == compact(bus.events[watcher][0]).replace(f' {ASKED_SINCE}="true"', "")
+        == compact(bus.events[watcher][0]).replace(f' {FOR_THIS_BOOT}="true"', "")
         == (
             '<notify t="st_notify" subt="st_notify_fence" st_op="st_notify_fence" op-status="0" rc-code="0" st_rc="0">'
             '<st_calldata><st_notify_fence state="2" st_target="n3" st_device_action="reboot" st_delegate="n2" '
@@ -36,7 +36,7 @@ def test_peer_with_the_device_fences_and_all_nodes_record_it() -> None:
             "</st_calldata></notify>"
         )
     )
-    assert ASKED_SINCE in compact(bus.events[watcher][0])
+    assert FOR_THIS_BOOT in compact(bus.events[watcher][0])
     for name in bus.cores:
         (op,) = bus.cores[name].history.ops.values()
         assert (op.state, op.delegate, op.target) == (2, "n2", "n3") and op.completed
@@ -100,7 +100,7 @@ def test_notification_for_a_remote_node_says_that_it_may_have_returned() -> None
     watcher = bus.client("n2")
     bus.fence(bus.client("n1"), "far")
     bus.run()
-    assert 1000 <= int(next(bus.events[watcher][0].iter("st_notify_fence")).get(BACK_SINCE, 0)) <= bus.now
+    assert 1000 <= int(next(bus.events[watcher][0].iter("st_notify_fence")).get(NEW_BOOT_SINCE, 0)) <= bus.now
 
 
 def test_a_failing_peer_is_replaced() -> None:
@@ -540,7 +540,7 @@ def test_notification_says_if_the_target_rejoined_during_the_fencing(back: str) 
         fencer.set_membership(["n1", "n2"])
     bus.run()
     (told,) = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
-    assert any(element.get(BACK_SINCE) for element in told.iter()) is bool(back)
+    assert any(element.get(NEW_BOOT_SINCE) for element in told.iter()) is bool(back)
 
 
 @pytest.mark.parametrize(
@@ -561,7 +561,7 @@ def test_target_is_notified_if_it_booted_after_its_reboot_was_requested(action: 
         bus.apply("n3", target.members(["n1", "n2", "n3"], ["n1", "n2"], [], bus.at(), ["n1", "n2"]))
     bus.run()
     told = [each for event in bus.events[watcher] for each in event.iter("st_notify_fence")]
-    assert [bool(each.get(CAME_SINCE)) for each in told] == [since]
+    assert [bool(each.get(FOR_EARLIER_BOOT)) for each in told] == [since]
 
 
 @pytest.mark.parametrize("ring_first", [False, True])
@@ -596,4 +596,4 @@ def test_a_node_that_was_frozen_when_it_was_to_be_fenced_is_fenced_once(frozen: 
     bus.run()
     assert len(bus.cuts()) == (1 if frozen else 2)
     told = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
-    assert any(element.get(BACK_SINCE) for element in told[0].iter()) is not frozen
+    assert any(element.get(NEW_BOOT_SINCE) for element in told[0].iter()) is not frozen

@@ -46,7 +46,7 @@ class Fencing:
     def __init__(self, context: Context, te: TransitionEngine, active: Callable[[], list[str]]) -> None:
         self.ctx = context
         self.te = te
-        self.began = 0.0
+        self.started_at = 0.0
         self.absent_peer = AbsentPeer(context)
         # Retry callbacks for fenced nodes whose state could not be written.
         self.unwritten: dict[str, Callable[[], None]] = {}
@@ -157,7 +157,7 @@ class Fencing:
     def _find_pending_request(self, action: Action) -> FencingRequest | None:
         """Return an earlier transition's pending request that also covers this action, or None."""
         for request in self._list_requests(action.node, current=False):
-            if request.task == action.fencing != "on" and self._covers(action.node, request.period.since):
+            if request.task == action.fencing != "on" and self._ends_boot(action.node, request.period.since):
                 return request
         return None
 
@@ -185,8 +185,8 @@ class Fencing:
         if request is None and ok:
             self.ctx.run_when_confirmed(partial(self._handle_former_result, token))
             return
-        if (asked := self._unanswered.pop(token, None)) and not ok and token != self._direct:
-            self.fence_if_exhausted(asked.node)  # its return may have cancelled the request
+        if (answered := self._unanswered.pop(token, None)) and not ok and token != self._direct:
+            self.fence_if_exhausted(answered.node)  # its return may have cancelled the request
         if request is None or request.action.confirmed:
             return
         if ok and request.action.removes_node:
@@ -206,17 +206,17 @@ class Fencing:
         if peer is not None and not peer.online:
             peer.boot.identify_fenced(boot, request.period.since)
 
-    def _handle_success(self, action: Action, since: float) -> None:
-        """Record a fencing that this DC requested at `since`, and let the actions that waited for it proceed."""
+    def _handle_success(self, action: Action, requested_at: float) -> None:
+        """Record a fencing that this DC requested at `requested_at`, and let the actions that waited for it proceed."""
         node, peer = action.node, self.ctx.peers.get(action.node)
         if node.lower() == self.ctx.name.lower():
-            self._handle_own_fencing(action.fencing, self.ctx.name, FencingTiming(asked_since=True))
+            self._handle_own_fencing(action.fencing, self.ctx.name, FencingTiming(is_for_this_boot=True))
             return
-        if action.fencing == "reboot" and peer and since > peer.reboot_requested:
-            peer.reboot_requested, peer.reboot_confirmed = since, self.ctx.now
-        if self._covers(node, since):
+        if action.fencing == "reboot" and peer and requested_at > peer.reboot_requested:
+            peer.reboot_requested, peer.reboot_confirmed = requested_at, self.ctx.now
+        if self._ends_boot(node, requested_at):
             self._record(node, action.node_id)
-            self.absent_peer.handle_result(node, since)
+            self.absent_peer.handle_result(node, requested_at)
         else:
             self.ctx.log("notice", f"not recording the fencing of {node}: the node may have booted since the request")
         if self.te.owns(action):
@@ -231,11 +231,11 @@ class Fencing:
         """
         if (request := self._unanswered.pop(token, None)) is None:
             return
-        node, since = request.node, request.period.since
+        node, requested_at = request.node, request.period.since
         peer = self.ctx.peers.get(node)
-        if peer is not None and peer.name != self.ctx.name and peer.boot.predates(since):
+        if peer is not None and peer.name != self.ctx.name and peer.boot.predates(requested_at):
             self._handle_fenced(node, self.ctx.name)
-            self.absent_peer.handle_result(node, since)
+            self.absent_peer.handle_result(node, requested_at)
 
     def handle_quorum_loss(self) -> None:
         """Stop trusting late results of earlier terms, because their targets can now rejoin the others unseen."""
@@ -277,31 +277,31 @@ class Fencing:
             self.te.confirm(action)
             self.te.advance()
 
-    def is_outdated(self, target: str, late: FencingTiming) -> bool:
+    def is_outdated(self, target: str, timing: FencingTiming) -> bool:
         """Return whether another client's fencing may have preceded the target's current boot or connection.
 
         Without a boot id, times decide. This controller's start counts as a return, because it saw no earlier ones.
         """
         peer, now = self.ctx.peers.get(target), self.ctx.now
         if remote := self.ctx.remote(target):
-            is_back = self._has_returned(target, now - FENCING_NOTICE_DELAY)
-            return is_back or late.may_precede(max(self.began, remote.came) - _ROUNDING)
+            is_reconnected = self._has_returned(target, now - FENCING_NOTICE_DELAY)
+            return is_reconnected or timing.may_precede(max(self.started_at, remote.connected_at) - _ROUNDING)
         if peer is None or peer.name == self.ctx.name:
-            return late.may_precede(self.began + _SKEW)
-        if late.boot and peer.boot.id:
-            return late.boot != peer.boot.id
-        arrival = peer.appeared if late.is_manual else peer.boot.since  # a confirmation ends no boot
-        is_back = peer.active and arrival >= now - self.ctx.options.stonith_timeout
-        return is_back or late.may_precede(max(self.began, arrival) + _SKEW)
+            return timing.may_precede(self.started_at + _SKEW)
+        if timing.boot and peer.boot.id:
+            return timing.boot != peer.boot.id
+        appeared_at = peer.appeared if timing.is_manual else peer.boot.since  # a confirmation ends no boot
+        is_new_boot = peer.active and appeared_at >= now - self.ctx.options.stonith_timeout
+        return is_new_boot or timing.may_precede(max(self.started_at, appeared_at) + _SKEW)
 
-    def notice(self, target: str, action: str, origin: str, late: FencingTiming) -> None:
+    def notice(self, target: str, action: str, origin: str, timing: FencingTiming) -> None:
         """Handle a notification, which is not outdated, that `target` was fenced at the request of `origin`."""
         if target.lower() == self.ctx.name.lower():
-            self._handle_own_fencing(action, origin, late)
+            self._handle_own_fencing(action, origin, timing)
             return
         peer = self.ctx.peers.get(target)
         self._handle_fenced(peer.name if peer else target, origin)
-        if late.back_since is None:
+        if timing.new_boot_since is None:
             self.absent_peer.handle_notice(target, self.ctx.now - self.ctx.options.stonith_timeout)
 
     def _handle_fenced(self, target: str, origin: str) -> None:
@@ -309,13 +309,13 @@ class Fencing:
         self._expect_down(target)
         if self.ctx.is_dc:
             # A manual confirmation usually means that our own request hangs, so stop waiting for it.
-            asked = [request for request in self._list_requests(target, current=True) if request.action.removes_node]
+            pending = [request for request in self._list_requests(target, current=True) if request.action.removes_node]
             self._record(target)
-            for request in asked:
+            for request in pending:
                 del self._requests[request.token]
                 self._unanswered.pop(request.token, None)
                 self._confirm(request.action)
-            if not asked:
+            if not pending:
                 self.te.restart("External Fencing Operation")
         elif self.ctx.dc is None or self.ctx.dc.lower() == target.lower():
             self._unrecorded[target] = self.ctx.now
@@ -324,8 +324,8 @@ class Fencing:
 
     def take_over(self) -> None:
         """On becoming DC, record the fencing that completed while there was no DC."""
-        for target, since in self._unrecorded.items():
-            if self._covers(target, since):
+        for target, requested_at in self._unrecorded.items():
+            if self._ends_boot(target, requested_at):
                 self._record(target)
         self._unrecorded.clear()
 
@@ -344,7 +344,7 @@ class Fencing:
             else:
                 write()
 
-    def _handle_own_fencing(self, action: str, origin: str, late: FencingTiming) -> None:
+    def _handle_own_fencing(self, action: str, origin: str, timing: FencingTiming) -> None:
         """Handle a report that this node was fenced: block its virtual IPs and exit, unless the report is outdated.
 
         A node that joined after the request stays if all peers run hashell, because they know that it is back. It also
@@ -353,10 +353,11 @@ class Fencing:
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
         panics = self.ctx.options.fence_reaction == "panic"
-        rejoins = self.ctx.state is State.NDC and not panics
-        younger = self.began >= self.ctx.now - self.ctx.options.stonith_timeout and not late.asked_since
-        taken_back = late.came_since and (rejoins or all(peer.make == OURS for peer in others))
-        if taken_back or (younger and not self._active()):
+        can_rejoin = self.ctx.state is State.NDC and not panics
+        is_readmitted = timing.is_for_earlier_boot and (can_rejoin or all(peer.make == OURS for peer in others))
+        is_new = self.started_at >= self.ctx.now - self.ctx.options.stonith_timeout
+        may_be_for_earlier_boot = is_new and not timing.is_for_this_boot
+        if is_readmitted or (may_be_for_earlier_boot and not self._active()):
             self.ctx.log(
                 "info",
                 f"ignoring a notification of this node's fencing ({action}) by {origin}: "
@@ -367,19 +368,19 @@ class Fencing:
         self.ctx.emit(BlockVirtualIps())
         self.ctx.emit(Exit(101 if panics else 100))
 
-    def _has_returned(self, target: str, since: float) -> bool:
-        """Return whether a node is online and came online at or after `since`, in whichever boot."""
+    def _has_returned(self, target: str, requested_at: float) -> bool:
+        """Return whether a node is online and came online at or after `requested_at`, in whichever boot."""
         peer, remote = self.ctx.peers.get(target), self.ctx.remote(target)
         if remote is not None:
-            return remote.here and remote.came >= since
-        return peer is not None and peer.active and peer.appeared >= since
+            return remote.here and remote.connected_at >= requested_at
+        return peer is not None and peer.active and peer.appeared >= requested_at
 
-    def _covers(self, target: str, since: float) -> bool:
-        """Return whether a fencing requested at `since` ends a node's current boot, or a remote node's connection."""
+    def _ends_boot(self, target: str, requested_at: float) -> bool:
+        """Return whether a fencing requested at `requested_at` ends a node's current boot or remote connection."""
         if peer := self.ctx.peers.get(target):
-            return peer.boot.predates(since)
+            return peer.boot.predates(requested_at)
         remote = self.ctx.remote(target)
-        return remote is None or remote.came < since
+        return remote is None or remote.connected_at < requested_at
 
     def _expect_down(self, target: str) -> None:
         self.te.fenced(target)

@@ -38,7 +38,7 @@ class RemoteNode:
     place: str = ""  # the last reported `PLACE`
     double: bool = False  # refused because its address belongs to another node
     unused: bool = False  # never connected since it was added, fenced or gracefully shut down
-    came: float = 0.0  # monotonic time of its last arrival
+    connected_at: float = 0.0  # monotonic time at which it last came online
     orphaned: float | None = None  # monotonic time at which its connection host was lost
     announced: float | None = None  # monotonic time at which a connection to it was last reported
 
@@ -69,7 +69,7 @@ class RemoteNodes:
         node = self._nodes.setdefault(name.lower(), RemoteNode(name))
         came, node.here, node.place = here and not node.here, here, place
         if came:
-            node.came = now
+            node.connected_at = now
         if here:
             node.host, node.orphaned, node.announced = host, None, now
         if here or host:

@@ -280,7 +280,7 @@ class Connection:
             return
         known, self.is_migrated = self.ctx.remote(self.name), self._current.operation.action == "migrate_from"
         self.phase, self._may_move, self.keepalives = Phase.UP, False, KeepaliveTracker(self.ctx.now)
-        self.since = known.came if self.is_migrated and known is not None else self.ctx.now
+        self.since = known.connected_at if self.is_migrated and known is not None else self.ctx.now
         self.executor_started = self.ctx.now - max(0.0, uptime)
         self._home.came(self, uptime, start_state, moved=self._former or self.is_migrated)
 

@@ -19,11 +19,11 @@ from hashell.stack.wire.stonithd.operation import SUCCESS, FenceOp, Outcome, Sta
 TYPE = "stonith-ng"
 # hashell extension on a notification: the target may have rejoined since the request, and the fencing may predate that.
 # The value is the time of the request on this host's monotonic clock, in seconds; 0 = unknown.
-BACK_SINCE = "hashell-back-since"
-# On the target itself: the reboot was requested before this fencer joined its peers, which all report `BACK_SINCE`.
-CAME_SINCE = "hashell-came-since"
+NEW_BOOT_SINCE = "hashell-back-since"
+# On the target itself: the reboot was requested before this fencer joined its peers, which all report `NEW_BOOT_SINCE`.
+FOR_EARLIER_BOOT = "hashell-came-since"
 # On the target itself: the request applies to the node's current boot.
-ASKED_SINCE = "hashell-asked-since"
+FOR_THIS_BOOT = "hashell-asked-since"
 # In a greeting: the id of this node's boot. In a result or notification: the id of the boot that was to be fenced.
 BOOT = "hashell-boot"
 # In a greeting: this fencer instance's unique id. In a self-fencing order: the id of the intended instance.

@@ -95,10 +95,10 @@ class FenceOp:
     completed: float = 0.0
     outcome: Outcome | None = None
     created: float = 0.0
-    arrival: int | None = None  # the target's latest arrival in the ring at request time; None if not tracked
-    lost: bool = False  # the target was not a member at request time
-    heard_at: float = 0.0  # monotonic time at which this fencer learned of the operation
-    outvoted: bool = False  # this node has been without quorum since then
+    join: int | None = None  # the number of the target's latest join at request time; None if not tracked
+    was_absent: bool = False  # the target was not a member at request time
+    learned_at: float = 0.0  # monotonic time at which this fencer learned of the operation
+    has_lost_quorum: bool = False  # this node has been without quorum since then
     sequence: int = 0  # orders the request among the joins that this fencer has seen; 0 if not tracked
     boot: str = ""  # the target's last announced boot id at request time; empty once it has been unfenced
     mark: str = ""  # the last announced id of the target's fencer process at request time

@@ -31,7 +31,7 @@ def test_remote_node_state_change_is_reported_once() -> None:
     told = {"id": "r1", "in_ccm": "true", "connection_host": "n1"}
     assert nodes.told(told, 1.0)
     assert not nodes.told({**told, "connection_host": "n2"}, 2.0), "it has moved, not come"
-    assert (nodes.get("r1").host, nodes.get("r1").came) == ("n2", 1.0)
+    assert (nodes.get("r1").host, nodes.get("r1").connected_at) == ("n2", 1.0)
     assert not nodes.told({"id": "r1", "in_ccm": "false"}, 3.0)
     assert not nodes.told({"in_ccm": "true"}, 3.0)
     assert nodes.told({**told, "in_ccm": "1798067728"}, 4.0), "newer nodes tell a time"

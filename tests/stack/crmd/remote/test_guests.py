@@ -68,7 +68,7 @@ def test_the_fencing_of_a_guest_counts_unless_it_was_asked_for_before_its_start(
     world.run(1)
     world.remotes.daemon_dies(guest)
     world.run(15)
-    late = FencingTiming(back_since=began if asked == "before" else int(world.now))
+    late = FencingTiming(new_boot_since=began if asked == "before" else int(world.now))
     for host in world.hosts.values():
         host.do(lambda core: core.fencing_notice("g1", "reboot", "n2", True, world.now, late))
     world.run(30)

@@ -6,6 +6,7 @@ from tests.simulation.planted.fault import Fault
 
 _CIB, _ATTRD, _ELECTION = "stack.cib.state_machine", "stack.attrd.state_machine", "stack.election.state_machine"
 _CRMD, _FENCER, _EXECUTOR = "stack.crmd", "stack.stonithd", "stack.lrmd.queues"
+_SYNC, _DURABILITY = "stack.cib.sync", "stack.cib.durability"
 _SUPERVISOR = "stack.supervisor.state_machine"
 
 FAULTS = (
@@ -14,10 +15,22 @@ FAULTS = (
         "failed-writes-unanswered", _CIB, "CibCore._modify", "if ours:", "if ours and not outcome.rc:", "refused_change"
     ),
     Fault(
-        "older-cib-wins", _CIB, "CibCore._ping_reply", "version > CibVersion", "version < CibVersion", "differing_copy"
+        "older-cib-wins",
+        _SYNC,
+        "Sync.handle_ping_reply",
+        "version > CibVersion",
+        "version < CibVersion",
+        "differing_copy",
     ),
-    Fault("difference-not-noticed", _CIB, "CibCore.timer", "not self.primary or self.status", "True", "differing_copy"),
-    Fault("cib-not-saved", _CIB, "CibCore._activate", "effects.append(self._write())", "pass", "blackout"),
+    Fault(
+        "difference-not-noticed",
+        _SYNC,
+        "Sync.request_digests",
+        "not self._cib.primary or self._cib.status",
+        "True",
+        "differing_copy",
+    ),
+    Fault("cib-not-saved", _DURABILITY, "Durability.record_change", "effects.append(self.write())", "pass", "blackout"),
     Fault(
         "changes-not-told",
         _CIB,

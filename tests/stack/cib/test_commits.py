@@ -80,7 +80,7 @@ def make_legacy(node: Node) -> None:
         node.network.queue.append((node.name, compact(reply), sender))
         return []
 
-    core._receipt_message = answer
+    core._durability.handle_receipt = answer
 
 
 @pytest.fixture

@@ -7,7 +7,8 @@ from lxml import etree
 
 from hashell.model.cib.document import empty_cib
 from hashell.model.cib.version import CibVersion
-from hashell.stack.cib.state_machine import DIGEST_TIMER, CibCore
+from hashell.stack.cib.state_machine import CibCore
+from hashell.stack.cib.sync import DIGEST_TIMER
 from hashell.stack.effects import LogLine, SendPeer, SetTimer
 
 NOW = 1_795_431_600.0

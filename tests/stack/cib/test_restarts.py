@@ -209,7 +209,7 @@ class PlainGreetings(Restart):
 
 def test_older_release_that_expected_the_discarded_epoch_catches_up():
     net = start()
-    net["n3"].core._restart = PlainGreetings(version_of(net["n3"]))
+    net["n3"].core._durability.restart = PlainGreetings(version_of(net["n3"]))
     node = restart_n1(net)
     for name in ("x", "y", "z"):
         net.create(node, name)

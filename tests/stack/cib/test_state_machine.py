@@ -119,7 +119,7 @@ def test_acl_restricted_subscriber_gets_a_notification_without_the_changes(net):
         node.call(root, "cib_modify", text, cib_section="configuration", options=SYNC | CallOption.CAN_CREATE)
     clients = [root, *(node.client(user, user=user, privileged=False) for user in ("ann", "joe", "eve"))]
     for client in clients:
-        node.core.clients[client].notify["cib_diff_notify"] = True
+        node.core._clients.connected[client].notify["cib_diff_notify"] = True
     before = node.core.snapshot()
     node.call(root, "cib_create", A, cib_section="resources")
     (told, all_of_it), (others, hint) = node.notes
@@ -171,7 +171,7 @@ def test_subscriber_learns_the_cib_version_at_which_a_node_left(net):
 def test_dry_run_and_inhibit_notify_send_no_notification(net, options):
     node = net["n1"]
     client = node.client()
-    node.core.clients[client].notify["cib_diff_notify"] = True
+    node.core._clients.connected[client].notify["cib_diff_notify"] = True
     node.call(client, "cib_create", A, cib_section="resources", options=SYNC | options)
     assert not node.notes
 

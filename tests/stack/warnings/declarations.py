@@ -86,6 +86,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "background_tasks.py": {"in _ended()": LogOnly("ends one task; if that is vital, the daemon exits and restarts")},
     "cib/daemon.py": {"refused an XPath expression": ANSWERED},
     "cib/disk_writer.py": {"in report()": STORAGE},
+    "cib/durability.py": {"in effect but may be lost": ANSWERED},
     "cib/legacy_resyncs.py": {"cannot synchronize the CIB": REPLICATION},
     "cib/state_machine.py": {
         "from unknown client": BAD_CLIENT,
@@ -93,7 +94,6 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "ignored a CIB message": BAD_MESSAGE,
         "{text}: {why}": ANSWERED,
         "digest mismatch": REPLICATION,
-        "in effect but may be lost": ANSWERED,
         "no peer acknowledged": STOPPING,
     },
     "cib/xpath_limits.py": {"cannot fork": ANSWERED},

@@ -37,6 +37,7 @@ from tests.simulation.ledger import Ledger
 from tests.simulation.network import RingNetwork, converged
 from tests.simulation.node import Node
 from tests.simulation.power import Power
+from tests.simulation.quorum_log import QuorumLog
 from tests.simulation.remote_node import RemoteNode
 from tests.simulation.replicas.writer import Writer
 from tests.simulation.script import Settings
@@ -157,6 +158,7 @@ class Cluster:
         self.judge = Judge(self, covered)
         self.configurations = Configurations()
         self.ledger = Ledger(self)
+        self.quorum_log = QuorumLog()
         self.writer = Writer(self)
         self.remote = RemoteNode(self) if has_remote else None
         self.copies = CibCache()

@@ -6,13 +6,13 @@ off. Finally the operator starts all hosts and rolls back the operations, and th
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator
 from random import Random
 from typing import ClassVar
 
 from lxml import etree
 
-from hashell.model.cib.version import CibVersion
 from hashell.model.faults import FaultId
 from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.operations.actions import DECLARATIONS
@@ -26,6 +26,7 @@ from tests.simulation.combined_steps import StepGenerator
 from tests.simulation.expectations import (
     explain_outage,
     find_unannounced,
+    find_unprovable_replica,
     find_wrong_replica_list,
     find_wrong_status,
     list_outages,
@@ -77,6 +78,7 @@ _SLOW_AGENT_SECONDS = 15.0
 _MIGRATION_SECONDS = (2.0, 10.0)
 _PATIENCE = 150.0  #: seconds, besides those that depend on the token timeout
 _LONGEST_RETRY = 70.0
+_HESITATION_SECONDS = 40.0  #: before an operator forces a promotion; longer than the election of `pgsql`
 #: With these, the manual leaves a failed resource to the operator.
 _MANUAL_RECOVERY = ("ignore", "block", "stop", "standby")
 
@@ -165,6 +167,7 @@ class CombinedScenario(ClusterScenario):
         self._excused: dict[str, str] = {}  #: the reason for each service that the last `serve` did not require
         self._faults = 0  #: since all was calm
         self._has_served = False  #: likewise
+        self._hesitates_since = math.inf
         self._longest_token = settings.token
         self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
         cluster.judge.covered = self.site.covered
@@ -288,6 +291,7 @@ class CombinedScenario(ClusterScenario):
             self._repair_blocking_disks()
             outages = list_outages(cluster, self.site)
             self._excused = {name: why for name in services if (why := explain_outage(cluster, self.site, cib, name))}
+            self._end_doubt(cib, is_down=REPLICATED in outages.keys() - self._excused.keys())
             outage = next((text for name, text in outages.items() if name not in self._excused), "")
             return outage or ("" if cluster.is_idle() or self.trouble.doomed else "the DC is not idle")
 
@@ -302,6 +306,16 @@ class CombinedScenario(ClusterScenario):
         if not self._excused and not self.find_instability():
             for check in (Check.KEEPS_RUNNING, Check.NOT_FENCED):
                 waivers.end(check, [node.name for node in self.cluster.nodes.values()])
+
+    def _end_doubt(self, cib: etree._Element, *, is_down: bool) -> None:
+        """Force the promotion of a replica that has every write, although the cluster cannot know that."""
+        cluster = self.cluster
+        node = find_unprovable_replica(cluster, self.site, cib) if is_down and cluster.is_idle() else None
+        self._hesitates_since = min(self._hesitates_since, cluster.now) if node else math.inf
+        if node and cluster.now > self._hesitates_since + _HESITATION_SECONDS:
+            self._hesitates_since = math.inf
+            cluster.judge.coverage["forced promotions"] += 1
+            self.operator.force_promotion(node)
 
     def _admit_barred_peer(self) -> None:
         """Repair the hung disk of a survivor, which must remove its record before its running peer may rejoin."""
@@ -377,13 +391,12 @@ class CombinedScenario(ClusterScenario):
             return "no quorum"
         nodes = [host for host in running if host.id in self.cluster.nodes]
         voters = [host for host in running if host.id in self.cluster.voters]
-        if voters and 2 * len(nodes) <= len(self.cluster.nodes):
-            stored = [node.machine.disk.document for node in nodes]
-            terms = [CibVersion.of(cib).admin_epoch for cib in stored if cib is not None]
-            required = voters[0].machine.disk.witness_term
-            if required is None or max(terms, default=0) < required:
-                return "no running node has stored the voter's term"
+        if voters and 2 * len(nodes) <= len(self.cluster.nodes) and not any(map(self._is_complete, nodes)):
+            return "no running node has every acknowledged write and commit"
         return ""
+
+    def _is_complete(self, node: Node) -> bool:
+        return self.cluster.quorum_log.has_all(node) and self.cluster.writer.is_current(node.machine.replica)
 
     def _is_shutdown_blocked(self) -> bool:
         waivers, nodes = self.cluster.judge.waivers, self.cluster.nodes.values()
@@ -458,7 +471,7 @@ class CombinedScenario(ClusterScenario):
         self.labels.update(f"operation:{name}" for name in self.operator.begun if name in self.signatures["operation"])
         self.operator.forget_operations(self._read_cib())
         cluster.judge.covered = self.site.covered
-        cluster.writer.forced.clear()
+        cluster.writer.calm()
         self._devices.forget_fencings()
         self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
 

@@ -1,4 +1,8 @@
-"""What a combined run expects at rest. The truth comes from the agents, the fence devices and the address filters."""
+"""What a combined run expects at rest.
+
+The truth comes from the agents, the fence devices, the address filters and the client's writes. None of the product's
+records excuses an outage.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +16,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from tests.simulation import intent
 from tests.simulation.cluster import Cluster
 from tests.simulation.judge import Disruption
+from tests.simulation.node import Node
 from tests.simulation.sites import GUEST, JOB, REPLICATED, Site, list_related
 
 
@@ -39,7 +44,7 @@ def _describe_outage(cluster: Cluster, name: str) -> str:
 
 
 def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str) -> str:
-    """Return why the configuration or an agent may keep a service down in a quorate cluster, or ''."""
+    """Return why the configuration, an agent or missing data may keep a service down in a quorate cluster, or ''."""
     if reason := intent.explain_stop(cib, name):
         return reason
     related, options, nodes = list_related(name), dict(cluster.settings.options), cluster.nodes.values()
@@ -52,16 +57,40 @@ def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str)
     if "shutdown-lock" in options and former.difference(running) & cluster.judge.shut_down:
         return "shutdown-lock keeps it for its node"
     on_fail, tuned = options.get("op.on-fail"), cluster.settings.tuned
-    failed_on = cib.xpath(f"status/node_state[.//lrm_rsc_op[@id='{tuned}_last_failure_0']]/@uname")
-    if failed_on and tuned in related and on_fail in ("ignore", "block", "stop"):
+    if _list_failures(cib, tuned) and tuned in related and on_fail in ("ignore", "block", "stop"):
         return f"on-fail={on_fail} leaves it to the operator"
-    usable = [node for node in site.list_hosts(name, running) if not (on_fail == "standby" and node in failed_on)]
-    if not (allowed := intent.list_allowed_nodes(cib, name, usable)):
+    if not (available := _list_available(cluster, site, cib, name)):
         return "no running node may run it"
-    current = set(allowed).intersection(read_lists(cib).get(REPLICATED, " ".join(allowed)).split())
-    if REPLICATED in related and not any(node.machine.replica.is_eligible for node in nodes if node.name in current):
-        return "no available replica is known to have the current data"
-    return ""
+    if REPLICATED not in related:
+        return ""
+    if not (complete := [node for node in available if cluster.writer.is_current(node.machine.replica)]):
+        return "no available replica has every acknowledged write"
+    is_refused = cluster.settings.replication == "drbd" and not any(n.machine.replica.is_eligible for n in complete)
+    return "DRBD does not promote this disk without its peer" if is_refused and len(available) == 1 else ""
+
+
+def _list_failures(cib: etree._Element, resource: str) -> list[str]:
+    return cib.xpath(f"status/node_state[.//lrm_rsc_op[@id='{resource}_last_failure_0']]/@uname")
+
+
+def _list_available(cluster: Cluster, site: Site, cib: etree._Element, name: str) -> list[Node]:
+    """Return the running nodes on which the configuration lets a service start."""
+    is_evicting = dict(cluster.settings.options).get("op.on-fail") == "standby"
+    evicted = _list_failures(cib, cluster.settings.tuned) if is_evicting else []
+    running = [node.name for node in cluster.nodes.values() if node.up and node.name not in evicted]
+    allowed = intent.list_allowed_nodes(cib, name, site.list_hosts(name, running))
+    return [node for node in cluster.nodes.values() if node.name in allowed]
+
+
+def find_unprovable_replica(cluster: Cluster, site: Site, cib: etree._Element) -> Node | None:
+    """Return a node that has every write, if only an operator can tell that an unavailable replica has no more."""
+    writer, available = cluster.writer, _list_available(cluster, site, cib, REPLICATED)
+    complete = [node for node in cluster.nodes.values() if writer.is_current(node.machine.replica)]
+    absent = {node.name for node in cluster.nodes.values() if node not in available}
+    has_rival = absent & (writer.forced | {node.name for node in complete})
+    candidates = [node for node in complete if node in available]
+    is_doubted = all(node.name in writer.doubted or writer.forced & absent for node in candidates)
+    return candidates[0] if candidates and has_rival and is_doubted else None
 
 
 def find_wrong_replica_list(cluster: Cluster, cib: etree._Element) -> str:

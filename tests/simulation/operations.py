@@ -400,6 +400,11 @@ class Operator:
     def confirm_loss(self, node: Node, lost: Node) -> None:
         self._begin(f"confirm {lost.name}", partial(self._act, Action("confirm", lost.name)), node)
 
+    def force_promotion(self, node: Node) -> None:
+        self._begin(
+            f"force-promote {node.name}", partial(self._act, Action("force-promote", "database", node.name)), node
+        )
+
     def _list_removed(self, cib: Cib) -> list[str]:
         names = [node.name for node in self._cluster.nodes.values()]
         return [name for name in cib.member_names() if name not in names]

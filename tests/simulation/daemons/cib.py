@@ -91,6 +91,7 @@ class CibManager(Process):
         before, self.version = self.version, CibVersion.of(self.core.document)
         if self.version < before and not self.core.peer_versions.behind:
             self.world.violated(f"the CIB of {self.node.name} went back from {before} to {self.version}")
+        self.world.quorum_log.record_copy(self, self.core.document, is_quorate=self._is_quorate)
         super().perform(effects)
 
     def _reply(self, asked: ReplyClient) -> None:

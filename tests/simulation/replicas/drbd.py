@@ -136,10 +136,7 @@ class DrbdReplica(PairedReplica):
 
     @property
     def is_eligible(self) -> bool:
-        manager = self.node.processes.get("cib")
-        ban = "configuration/constraints/*[starts-with(@id, 'drbd-fence-by-')]//expression[@value!=$name]"
-        is_banned = manager and manager.ready and manager.core.document.xpath(ban, name=self.node.name)
-        return self._disk is Disk.UP_TO_DATE and not is_banned
+        return self._disk is Disk.UP_TO_DATE
 
     # -- the agent -------------------------------------------------------------------------------------------
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from tests.simulation.replicas.plain import Replica
 from tests.simulation.sites import REPLICATED
+from tests.simulation.waivers import Check
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
@@ -23,17 +24,34 @@ class Writer:
         self._copies = 0  #: of the last write, besides the primary's
         self.is_served = False  #: the last write was acknowledged
         self.forced: set[str] = set()  #: the nodes that an operator has declared current, since all was calm
+        #: The nodes that were disturbed while another replica ran, since then. They may have missed a write, for all
+        #: that the survivors can know.
+        self.doubted: set[str] = set()
 
     def write_forever(self) -> None:
         world = self._world
         replicas = [node.machine.replica for node in world.nodes.values() if world.now >= node.frozen_until]
         for replica in replicas:
             replica.replicate()
+        self._note_doubts()
         self.is_served = False
         for replica in replicas:
             if replica.is_writable and (copies := replica.list_copies()) is not None:
                 self._acknowledge(replica, copies)
         world.at(_INTERVAL, self.write_forever)
+
+    def _note_doubts(self) -> None:
+        waivers = self._world.judge.waivers
+        replicas = [node.machine.replica for node in self._world.nodes.values()]
+        for replica in replicas:
+            name, peers = replica.node.name, [peer for peer in replica.list_peers() if peer.is_running]
+            is_waived = waivers.covers(Check.KEEPS_RUNNING, name, REPLICATED) or waivers.covers(Check.NOT_FENCED, name)
+            if peers and (is_waived or not all(map(replica.reaches, peers))):
+                self.doubted.add(name)
+
+    def calm(self) -> None:
+        self.forced.clear()
+        self.doubted.clear()
 
     def _acknowledge(self, primary: Replica, copies: list[Replica]) -> None:
         world, write = self._world, 1 << self._count

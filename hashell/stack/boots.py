@@ -18,7 +18,7 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.model.values.scalars import integer_of
-from hashell.stack.wire.stonithd.messages import BOOT, FOR_EARLIER_BOOT, FOR_THIS_BOOT, NEW_BOOT_SINCE
+from hashell.stack.wire.stonithd.messages import BOOT, FOR_EARLIER_BOOT, FOR_THIS_BOOT, MUST_RESET, NEW_BOOT_SINCE
 from hashell.stack.wire.stonithd.operation import A_HUMAN
 
 
@@ -79,6 +79,7 @@ class FencingTiming(NamedTuple):
     is_for_this_boot: bool = False  #: this node is the target, and the request was for its current boot
     boot: str = ""  #: the id of the boot that was ended, if the fencer knows it and has seen no later one
     is_manual: bool = False  #: a user has confirmed that the target was down
+    must_reset: bool = False  #: this node is the target, and has rejoined with the boot that was to be ended
 
     @classmethod
     def of(cls, notification: etree._Element, fencers: int) -> FencingTiming:
@@ -92,6 +93,7 @@ class FencingTiming(NamedTuple):
             is_for_this_boot=FOR_THIS_BOOT in notification.attrib,
             boot=notification.get(BOOT, ""),
             is_manual=notification.get("st_delegate") == A_HUMAN,
+            must_reset=MUST_RESET in notification.attrib,
         )
 
     def may_precede(self, appeared_at: float) -> bool:

@@ -66,6 +66,7 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
             (1, self.own_value),
             (1, self.fencing_by_a_user),
             (1, self.return_before_the_next_try),
+            (1, self.resumed_after_fencing),
             (3, self.loss_behind_a_slow_action),
             (1, self.revocation_during_isolation),
             (1, self.isolation_after_reboot),
@@ -94,6 +95,23 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
         return generator.choices(names, [weight for weight, _ in self._kinds])[0]
 
     # -- scenarios-------------------------------------------------------------------------------------------
+
+    @step("node other")
+    def resumed_after_fencing(self) -> None:
+        """An administrator resumes a guest that was fenced while suspended. It is idle, so that nothing runs twice."""
+        cluster, guest = self._cluster, self._other()
+        if len(self._net.members) == 2:  # The guest has quorum, and may fence its peer first.
+            cluster.judge.touch(*self._net.members)
+        cluster.judge.touch(guest.id)
+        cluster.set_standby(guest, True)
+        self._expect(60.0, lambda: not guest.machine.active and cluster.is_idle(), f"{guest.name} is not evacuated")
+        boot = guest.started
+        cluster.power.spared.append(guest)
+        guest.freeze(30.0)
+        self._net.run(30.0)
+        cluster.power.spared.clear()
+        self._expect(8.0, lambda: not guest.up or guest.started != boot, f"{guest.name} is not fenced again")
+        cluster.end_standby()
 
     @step("attribute node other resource")
     def plain_loss(self) -> None:

@@ -26,6 +26,7 @@ class Power:
     def __init__(self, world: Cluster) -> None:
         self._world = world
         self.failing = self.hanging = 0.0
+        self.spared: list[Node] = []  #: guests whose state survives every action while they are frozen
         self.acting = 0  #: orders that the device has accepted and not yet carried out
         self.reports_state = True
         self.reports_off = False  #: `status` answers "off" for every node
@@ -80,6 +81,8 @@ class Power:
 
     def _act(self, victim: Node | RemoteNode, job: AgentJob) -> None:
         action = job.params["action"]
+        if victim in self.spared and victim.frozen_until > self._world.now:
+            return
         if action != "on":
             self._check_fencing(victim)
             victim.power_off()

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.simulation.cluster_scenario import ClusterScenario
+from tests.simulation.reduction import find_failure
+from tests.simulation.scenario_files import read_script
 from tests.simulation.test_late_answers import Stage
 
 
@@ -49,3 +51,10 @@ def test_new_dc_accepts_the_fencing_of_a_node_whose_controller_restarted(report_
     stage.net.run(2.0)
     stage.dc.kill("crmd")
     expect_recovery_after_one_fencing(stage, report_delay)
+
+
+@pytest.mark.parametrize("layout", ["nodes=3", "nodes=2", "nodes=2 voters=1"])
+def test_guest_that_is_resumed_after_its_fencing_is_fenced_again(layout: str, tmp_path) -> None:
+    path = tmp_path / "resumed.scenario"
+    path.write_text(f"set {layout} site=cold\nstory resumed_after_fencing node=n1\nrecover\n")
+    assert find_failure(read_script(path)) == ""

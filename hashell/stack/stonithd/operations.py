@@ -37,6 +37,7 @@ from hashell.stack.wire.stonithd.messages import (
     BOOT,
     FOR_EARLIER_BOOT,
     FOR_THIS_BOOT,
+    MUST_RESET,
     NEW_BOOT_SINCE,
     CallOption,
     find_data,
@@ -71,7 +72,7 @@ class Operations:
         self._duplicates: dict[str, list[str]] = {}
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
         self._timeouts: dict[str, int] = {}  #: by operation id: the seconds that its owner announced last
-        self._survived: FenceOp | None = None  #: the fabric fencing of this node, until it is unfenced
+        self._survived: FenceOp | None = None  #: the fencing that this node has outlived, until it is unfenced
 
     @property
     def nodeids(self) -> dict[str, str]:
@@ -252,23 +253,27 @@ class Operations:
         if outcome.ok and op.action != "on":
             effects += self._self_fencing.record_fencing(op.target)
         effects += self._answer_op(op)
-        self._note_own_fencing(op)
+        self._note_own_fencing(op, is_late=False)
         effects += self._clients.notify("st_notify_fence", outcome, self._build_notification(op))
         return effects + self._end_duplicates(op)
 
-    def _note_own_fencing(self, op: FenceOp) -> bool:
-        """Record a finished operation that has cut this running node off or unfenced it. Return whether it is cut off.
+    def _note_own_fencing(self, op: FenceOp, *, is_late: bool) -> bool:
+        """Record a finished operation that has fenced or unfenced this running node. Return whether it is fenced.
 
-        The node keeps the attribute that records its last unfencing, so the DC would start resources on it. Its
-        controller must therefore hear of the fencing and exit, even if it was absent or isolated at the time.
+        Its controller must hear of the fencing, even if it was absent or isolated at the time. After fabric fencing,
+        the DC would start resources here, because the node keeps the attribute that records its last unfencing. Other
+        devices may report before they act, so only a result that `is_late` proves that the node has outlived it.
         """
         is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
         if is_own and op.action == "on":
             self._survived = None
         elif is_own and (self._targets_this_supervisor(op) or self._targets_this_boot(op)):
             # Entries of the history have no boot, because hashelld may have been restarted since.
-            self._survived = op if any(device.unfences for device in self.table.devices.values()) else None
+            self._survived = op if is_late or self._has_unfencing_device() else None
         return self._survived is op
+
+    def _has_unfencing_device(self) -> bool:
+        return any(device.unfences for device in self.table.devices.values())
 
     def _targets_this_supervisor(self, op: FenceOp) -> bool:
         """Return whether a fencing of this node was requested since hashelld started, and may still be in effect.
@@ -285,7 +290,7 @@ class Operations:
         return bool(op.boot) and op.boot == self._process.boot
 
     def _report_own_fencing(self, client: str = "") -> list[Effect]:
-        """Notify one client, or all, of the fabric fencing that this node has survived, if there is one."""
+        """Notify one client, or all, of the fencing that this node has survived, if there is one."""
         if self._survived is None:
             return []
         return self._clients.notify("st_notify_fence", SUCCESS, self._build_notification(self._survived), client)
@@ -301,9 +306,10 @@ class Operations:
             reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
             is_this_boot = self._targets_this_boot(op) and op.delegate != A_HUMAN
             if op is self._survived:
-                told.set(
-                    "st_clientid", ""
-                )  # A controller skips the results of its own requests, and may have resigned.
+                # A controller skips the results of its own requests, and may have resigned.
+                told.set("st_clientid", "")
+            if op is self._survived and not self._has_unfencing_device():
+                told.set(MUST_RESET, "true")
             if op.join is not None or is_this_boot or op is self._survived:
                 told.set(FOR_THIS_BOOT, "true")
             elif reset and self._ring.predates_this_fencer(op):

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from hashell.model.result_codes import ExecStatus
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.membership_view import MembershipView
-from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
+from hashell.stack.wire.stonithd.operation import A_FENCER, FenceOp, Outcome
 
 ALREADY_FENCED = Outcome(ExecStatus.DONE, 0, "it was fenced already")
 TARGET_REJOINED = Outcome(ExecStatus.CANCELLED, 1, "it is back since this was asked for")
@@ -118,9 +118,11 @@ class RedundancyTracker:
         return ALREADY_FENCED if self._is_boot_ended(op) else None
 
     def _has_rejoined(self, op: FenceOp) -> bool:
-        """Return whether the target has joined since a request whose only reason was its loss or absence."""
+        """Return whether the target has joined since a request whose only reason was its loss, absence or old boot."""
         if op.target not in self._ring:
             return False
+        if op.client_name == A_FENCER:
+            return self._ring.has_new_boot(op)
         has_joined = op.was_absent or op.join != self._ring.get_join(op.target)
         return op.by_start_alone or (op.by_controller and has_joined)
 

@@ -29,7 +29,7 @@ from hashell.model.silent_nodes import Silence
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import coordinator, history_sync, power_on, power_state, watchdog_fencing
+from hashell.stack.stonithd import coordinator, history_sync, power_on, power_state, revivals, watchdog_fencing
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
@@ -73,6 +73,7 @@ class Fencer(Operations):
         self._configured: list[DeviceSpec] = []
         self._configured_nodes: list[str] = []
         self._telling = history_sync.HistoryBroadcaster(local, self.history)
+        self._revivals = revivals.Revivals(local, self.history, self._ring)
         self._quorate = True  #: as far as we know
         self._announced: dict[str, None] = {}
         self._handlers: dict[str, Callable[[Caller, Call, InputContext], list[Effect]]] = {
@@ -340,6 +341,7 @@ class Fencer(Operations):
         for name in joined:
             self._ring.fencer_joined(name, resumed=name in resumed)
             self._redundancy.handle_join(name)
+            self._revivals.handle_join(name)
         effects = self._power_ons.handle_membership(members, joined, left)
         if any(name != self.local for name in joined):
             self._announced.clear()
@@ -397,7 +399,22 @@ class Fencer(Operations):
         effects += self._power_ons.handle_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
             effects += watchdog_fencing.handle_target_greeting(drive, fencer)
-        return effects
+        return effects + self._revivals.handle_greeting(sender, self._members)
+
+    def _fence_revived(self, node: str, at: InputContext) -> list[Effect]:
+        """Fence a node that has outlived its fencing. One with an unfencing device leaves the cluster by itself."""
+        undone = self._revivals.find_undone_fencing(node)
+        if undone is None or self._has_unfencing_device():
+            return []
+        effects = [self._revivals.schedule_retry(node)]
+        # Without quorum, an absent node may have rebooted and joined the others.
+        if self.history.is_being_fenced(node) or not (self._quorate or self._is_member(node)):
+            return effects
+        request = revivals.build_request(undone)
+        op = FenceOp.from_request(request, at.fresh, undone.target, undone.action, self.local, at.wall)
+        self.history.add(self._redundancy.note(op, at.now))
+        effects.append(LogLine("notice", f"fencing {node} again: it has rejoined without a reboot since its fencing"))
+        return effects + self._start_coordinating(op, request, request, "")
 
     def _peer_query(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         ident, target = element.get("st_remote_op") or "", element.get("st_target") or ""
@@ -482,9 +499,11 @@ class Fencer(Operations):
             op.outcome = target_alive_outcome(op.target)
         op.state = State.DONE if op.outcome.ok else State.FAILED
         op.delegate = data.get("st_delegate") or op.delegate
+        if op.delegate.lower() == op.target.lower():  # Only the run that the coordinator has named resets itself.
+            op.mark = data.get(messages.MARK, "")
         # Since the operation was abandoned, the target's restarts were not tracked, unless it is this node.
         if op.completed and (op.target.lower() != self.local.lower() or op.join is None):
-            own = self._report_own_fencing() if self._note_own_fencing(op) else []
+            own = self._report_own_fencing() if self._note_own_fencing(op, is_late=True) else []
             own += self._power_ons.handle_result(op, at.now, is_witnessed=False)
             return own + self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY_FENCED and not by_hand:
@@ -528,7 +547,7 @@ class Fencer(Operations):
                 effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall, at.now)
         for op in (op for op in merged.learned if op.action != "on"):  # an unfencing may predate the last fencing
-            effects += self._report_own_fencing() if self._note_own_fencing(op) else []
+            effects += self._report_own_fencing() if self._note_own_fencing(op, is_late=True) else []
         for op in merged.learned:
             effects += self._power_ons.handle_result(op, at.now, is_witnessed=False)
         self._power_ons.note_heard(sender)
@@ -562,6 +581,8 @@ class Fencer(Operations):
             return self._power_ons.handle_retry_timer(rest, at.now)
         if kind == power_on.OVERDUE_TIMER:
             return self._power_ons.handle_overdue_timer(rest)
+        if kind == revivals.TIMER:
+            return self._fence_revived(rest, at)
         if kind == "meta":
             return self.table.metadata_timer(rest)
         return self._add_power_ons(self._handle_operation_timer(rest), at)

@@ -7,6 +7,8 @@ from lxml import etree
 
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import compact
+from hashell.stack.stonithd.reboot_detection import Process
+from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.stonithd.topology import LevelKey
 from hashell.stack.wire.stonithd.messages import FOR_EARLIER_BOOT, FOR_THIS_BOOT, NEW_BOOT_SINCE
 from hashell.stack.wire.stonithd.operation import Outcome
@@ -376,6 +378,7 @@ def test_different_histories_converge_and_the_sync_ends() -> None:
         bus.fence(client, "n3")
         bus.run()
     bus.alive[:] = everybody
+    bus.cores["n3"] = Fencer("n3", process=Process("rebooted"))
     for name in everybody:
         bus.apply(name, bus.cores[name].members(everybody, everybody, [], bus.at()))
     bus.ask(one, CALL.format("st_fence_history", 1048576, ""))

@@ -350,9 +350,10 @@ class Fencing:
         A node that joined after the request stays if all peers run hashell, because they know that it is back. It also
         stays if it can join a Pacemaker DC again (`compat/rejoin.py`): exiting would leave resources running here while
         they start elsewhere. If the order is unknown, a new controller stays only if it has no active resources.
+        A node that has rejoined with the fenced boot resets itself, because its resources have been started elsewhere.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
-        panics = self.ctx.options.fence_reaction == "panic"
+        panics = self.ctx.options.fence_reaction == "panic" or timing.must_reset
         can_rejoin = self.ctx.state is State.NDC and not panics
         is_readmitted = timing.is_for_earlier_boot and (can_rejoin or all(peer.make == OURS for peer in others))
         is_new = self.started_at >= self.ctx.now - self.ctx.options.stonith_timeout

@@ -24,6 +24,8 @@ NEW_BOOT_SINCE = "hashell-back-since"
 FOR_EARLIER_BOOT = "hashell-came-since"
 # On the target itself: the request applies to the node's current boot.
 FOR_THIS_BOOT = "hashell-asked-since"
+# On the target itself: it has rejoined with the fenced boot, and no storage fencing keeps its resources from the data.
+MUST_RESET = "hashell-must-reset"
 # In a greeting: the id of this node's boot. In a result or notification: the id of the boot that was to be fenced.
 BOOT = "hashell-boot"
 # In a greeting: this fencer instance's unique id. In a self-fencing order: the id of the intended instance.

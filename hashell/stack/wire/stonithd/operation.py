@@ -13,6 +13,7 @@ from hashell.model.survivor_record import START_ALONE_CLIENT
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 A_HUMAN = "a human"
+A_FENCER = "stonithd"  #: the client name of a request that a fencer makes by itself
 _LEFT = " left while it was in charge of it"
 
 

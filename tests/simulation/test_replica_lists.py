@@ -93,9 +93,7 @@ def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_
     run.perform("fault isolation node=n1 seconds=60 wait=4")
     assert run.read_list("n1") == "n1" and run.read_list("n2") == "n1 n2"
     loser = "n2" if winner == "n1" else "n1"
-    run.perform(
-        f"fault power_loss node={loser} seconds=20 wait=0", f"operation confirm subject={loser} through={winner}"
-    )
+    run.perform(f"fault dead_host node={loser} wait=0", f"operation confirm subject={loser} through={winner}")
     assert run.wait_for_primary(winner)
     run.perform("recover")
     assert run.read_list("n1") == "n1 n2"

@@ -97,9 +97,8 @@ class Replica:
         # One of two nodes, or any that ignores quorum, can still win the race to fence the other.
         is_rival = is_lost and peer.node.ring_is_up and world.net.node(peer.node.id).quorate
         is_rival |= is_lost and peer.node.up and world.settings.no_quorum_policy == "ignore"
-        if ring is None or not ring.quorate or is_rival or not (is_lost or peer._is_reported):
-            peer._blind_at = now
-        elif not all(self._is_working(world.hosts[each]) for each in ring.members):
+        can_record = ring is not None and ring.quorate and all(self._is_working(world.hosts[n]) for n in ring.members)
+        if not can_record or is_rival or not (is_lost or peer._is_reported):
             peer._blind_at = now
         if peer._blind_at == now or not world.is_idle():
             peer._busy_at = now

@@ -12,6 +12,8 @@ from hashell.model.replica_list import read_lists, split_nodes
 AGENT_TYPE = "pgsqlms"
 _HOLD_REASON = "is forbidden for PostgreSQL 12 and above"
 _PRIMARY_SCORE = "1001"
+#: PAF gives this score to a candidate that has lost its election, and then fails the promotion.
+_LOSER_SCORE = "1"
 _RESULTS = "status/node_state[@uname=$node]/lrm/*/lrm_resource[@id=$resource]/lrm_rsc_op[@op-status!='-1']"
 _SCORED = "configuration/nodes/node[@uname=$node]/instance_attributes/nvpair[@name=$name][@value=$score]"
 
@@ -35,14 +37,30 @@ def find_last_primary(cib: etree._Element, resource: str) -> str:
 
     The score alone would not do, because an earlier primary keeps it until its successor's first monitor.
     """
-    nodes = split_nodes(read_lists(cib).get(resource, ""))
+    nodes = _read_list(cib, resource)
     if len(nodes) > 1:
-        name = f"master-{resource}"
-        nodes = [node for node in nodes[:1] if cib.xpath(_SCORED, node=node, name=name, score=_PRIMARY_SCORE)]
+        nodes = [node for node in nodes[:1] if _has_score(cib, resource, node, _PRIMARY_SCORE)]
     return nodes[0] if len(nodes) == 1 else ""
 
 
+def is_succeeded(cib: etree._Element, resource: str, node: str) -> bool:
+    """Return whether a node ran a former primary, and the listed standbys have since elected its successor."""
+    listed = _read_list(cib, resource)
+    is_former_primary = node not in listed and _has_score(cib, resource, node, _PRIMARY_SCORE)
+    return is_former_primary and any(_has_score(cib, resource, each, _LOSER_SCORE) for each in listed)
+
+
 def describe_wait(cib: etree._Element, resource: str) -> str:
-    """Return a clause that names the node for which the promotion waits."""
-    node = find_last_primary(cib, resource)
-    return f"the promotion waits for the last primary{f', {node}' if node else ''}"
+    """Return a clause that names what the promotion waits for."""
+    if node := find_last_primary(cib, resource):
+        return f"the promotion waits for the last primary, {node}"
+    where = "".join(f" on {each}" for each in _read_list(cib, resource)[:1])
+    return f"no replica is known to have every commit, because the last promotion{where} was not confirmed"
+
+
+def _read_list(cib: etree._Element, resource: str) -> list[str]:
+    return split_nodes(read_lists(cib).get(resource, ""))
+
+
+def _has_score(cib: etree._Element, resource: str, node: str, score: str) -> bool:
+    return bool(cib.xpath(_SCORED, node=node, name=f"master-{resource}", score=score))

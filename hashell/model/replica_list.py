@@ -113,6 +113,7 @@ class ListPlan(NamedTuple):
     primitives: tuple[str, ...] = ()  #: all those of the clone
     primary: str = ""  #: the node that stays promoted throughout the transition
     lost: tuple[str, ...] = ()  #: the listed standbys on unclean nodes, to remove when their fencing is not held
+    outdated_primaries: tuple[str, ...] = ()  #: the unlisted nodes on which a probe has found a primary
     assigned: tuple[str, ...] = ()  #: the nodes that have an instance after the transition
     needs_commit: bool = True  #: false if `requires` lets a promotion do without fencing
     candidates: tuple[str, ...] = ()  #: the nodes to add once the `checks` have succeeded

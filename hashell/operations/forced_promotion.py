@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from hashell.client.diagnostics import failed
+from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
-from hashell.model.paf_holds import find_last_primary, is_held
+from hashell.model.paf_holds import AGENT_TYPE, find_last_primary, is_held
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board_builder import build_board
+
+_STANDBY_SCORE = "1000"  #: PAF's score for its best standby
 
 
 def force_promotion(cib: Cib, resource: str, node: str) -> None:
     """Make the records of a clone name only `node` as current. Raises HashellError if that is impossible or needless.
 
-    These are the list of current replicas, `pgsql`'s data status, and the constraints of DRBD's fence-peer handler.
+    These are the list of current replicas, `pgsql`'s data status, PAF's score, and the bans of DRBD's handler.
     """
     clone = Cib.top_of(cib.resource(resource), ("clone", "master"))
     name = clone.get("id", "")
@@ -24,14 +27,11 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
         node = cib.node(node).get("uname", "")
     board = build_board(cib.root)
     if primaries := board.primaries(name):
-        message = f"{name} is promoted on {' '.join(primaries)}, which has the current data"
+        message = f"{name} is already promoted on {' '.join(primaries)}"
         raise failed(message, f"see `why {name} {node}`", reason="resource-running")
     primitives = [each.get("id", "") for each in clone.iter("primitive")]
     members = [each.name for each in board.nodes if each.state != "offline"]
     held = [each for each in members if is_held(cib.root, primitives[0], each)]
-    instances = (view for view in board.resources if base_name(view.id) in primitives and node in view.nodes)
-    if node not in held and not any(view.serves for view in instances):  # a pending start may still find no data
-        raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
     if board.maintenance or any(not view.managed for view in board.resources if view.id == name):
         raise failed(f"{name} is not managed, so it cannot be promoted", f"see `why {name}`", reason="not-promotable")
     records = [each for each in RecordReader(cib.root).read(cib.root).values() if each.resource in primitives]
@@ -39,11 +39,18 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
     if held:  # the other standbys may lack its commits
         listed = {find_last_primary(cib.root, primitives[0])}
-    disowned = {each.key.node for each in list_outdated(cib.root) if each.key.name.endswith("-data-status")}
+    is_paf = cib.resource(primitives[0]).get("type") == AGENT_TYPE
+    outdated = (each for each in list_outdated(cib.root) if each.resource in primitives)
+    disowned = {each.key.node for each in outdated if is_paf or each.key.name.endswith("-data-status")}
     if running := sorted(listed.intersection(board.places(name)) - disowned - {node}):
         message = f"{running[0]} has the current data of {name} and is running it, so no write needs to be lost"
         remedy = f"see `why {name} {running[0]}`; if its data is unusable, first run: node standby {running[0]}"
         raise failed(message, remedy, reason="resource-running")
+    instances = (view for view in board.resources if base_name(view.id) in primitives and node in view.nodes)
+    if node not in held and not any(view.serves for view in instances):  # a pending start may still find no data
+        raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
+    if is_paf and node in disowned:  # only a primary would change that score
+        set_node_attribute(cib, node, f"master-{primitives[0]}", _STANDBY_SCORE)
     for record in records:
         if record.is_replica_list:
             record.element.set("value", node)

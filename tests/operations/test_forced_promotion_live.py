@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import re
+from pathlib import Path
 
 import pytest
 
+from hashell import ra
 from hashell.client.factory import fetch_cib
 from hashell.client.sources import LiveSource
 from hashell.stack.embedded import plan as embedded_plan
@@ -18,6 +20,11 @@ property dc-deadtime=1s
 primitive db ocf:pacemaker:Stateful op monitor interval=10s op monitor interval=9s role=Promoted
 clone db-clone db meta promotable=true
 location home db-clone role=Promoted 100: node1
+"""
+STATEFUL = Path(ra.__file__).parent / "agents/ocf/Stateful"
+REFUSING_AGENT = """#!/bin/sh
+[ "$1" = promote ] && [ -e {broken} ] && exit 1
+exec {real} "$@"
 """
 
 
@@ -79,8 +86,31 @@ def test_a_forced_promotion_says_what_is_lost(run, tmp_path):
     run("-w node standby node2")
     run("-y -w node standby node1")
     run("-w node online node2")
-    assert "node1 has the current data" in run("-y -w resource force-promote db node2")
+    assert "node1 has the current data" in run("-y resource force-promote db node2")
     assert "node2" in run("resource locate db-clone") and "current-replicas-db=node2\n" in run("configure show")
+
+
+def test_why_leads_out_of_a_failed_promotion(run, hashell, tmp_path):
+    def list_remedies():
+        return re.findall(r'"remedy": ?"([^"]+)"', run("why db-clone --output-as=json"))
+
+    run("-w cluster start --embedded 2")
+    agent, broken = tmp_path / "embedded/resource.d/mock/Db", tmp_path / "broken"
+    agent.parent.mkdir(parents=True)
+    agent.write_text(REFUSING_AGENT.format(broken=broken, real=STATEFUL))
+    agent.chmod(0o755)
+    (tmp_path / "db.crm").write_text(DATABASE.replace("pacemaker:Stateful", "mock:Db meta migration-threshold=1"))
+    load_database(run, tmp_path)
+    broken.touch()
+    hashell("-y", "-w", "node", "standby", "node1")
+    hashell("-w", "node", "online", "node1")
+    assert {"resource cleanup db node2", "resource force-promote db-clone node1"} <= set(list_remedies())
+
+    run("-y resource force-promote db-clone node1", fails=True)
+    broken.unlink()
+    assert "resource cleanup db node1" in list_remedies()
+    run("-w resource cleanup db node1")
+    assert "node1" in run("resource locate db-clone") and "is promoted on node1" in run("why db-clone")
 
 
 def test_an_outdated_node_waits_for_its_peer_until_it_is_unblocked(run, hashell, tmp_path, monkeypatch):

@@ -7,6 +7,8 @@ import pytest
 from hashell.model.faults import FaultId
 from hashell.model.replica_list import SET_ID, read_lists
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
+from hashell.status.dashboard.board_builder import build_board
+from hashell.status.dashboard.problem_detection import problems_of
 from tests.simulation.cluster import Violation
 from tests.simulation.replicas.plain import SCORE
 from tests.simulation.scenario_files import build_scenario, read_script
@@ -97,6 +99,26 @@ def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_
     assert run.wait_for_primary(winner)
     run.perform("recover")
     assert run.read_list("n1") == "n1 n2"
+
+
+def boot_outdated_n1_as_primary(run):
+    run.cluster.net.run(5.0)  # the move's constraint is gone
+    run.perform("fault dead_host node=n1")
+    assert run.wait_for_primary("n2")
+    run.perform("fault dead_host node=n2 wait=0", "fault repaired_host node=n1 wait=0")
+    run.cluster.nodes[1].machine.replica.start_as_primary()
+    run.perform("fault repaired_host node=n2 wait=0")
+
+
+def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported(start):
+    run = start()
+    boot_outdated_n1_as_primary(run)
+    assert run.wait_for_primary("n2")
+    assert run.cluster.net.run_until(lambda: run.read_list("n2") == "n1 n2" and run.cluster.is_idle(), 60.0)
+    (problem,) = (each for each in problems_of(build_board(run.read_cib("n1"))) if each.subject == REPLICATED)
+    assert "on n1" in problem.what and problem.remedy == f"resource cleanup {REPLICATED}"
+    run.perform(f"operation cleanup subject={REPLICATED} node=n1 wait=10")
+    assert not problems_of(build_board(run.read_cib("n1")))
 
 
 def lose_n1_during_the_return_of_n2(run, has_cib_manager):

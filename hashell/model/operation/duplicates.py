@@ -31,12 +31,13 @@ _CANDIDATES = etree.XPath(
 
 
 class Duplicate(NamedTuple):
-    """The record that a resource was active on several nodes."""
+    """The record that a resource was active on several nodes, or was a primary beside the node with its data."""
 
     resource: str
     nodes: tuple[str, ...]
     when: int  #: when the DC found it, in epoch seconds
     evidence: tuple[str, ...] = ()  #: identifies the results that showed it, to tell a new occurrence from this one
+    is_outdated_primary: bool = False  #: the list of current replicas lacked the `nodes`
 
     @property
     def path(self) -> str:
@@ -47,6 +48,7 @@ class Duplicate(NamedTuple):
         """Build the `<status>` update that creates or replaces this record."""
         status = etree.Element("status")
         values = {"nodes": " ".join(self.nodes), "time": str(self.when), "evidence": " ".join(self.evidence)}
+        values |= {"outdated-primary": "true"} if self.is_outdated_primary else {}
         etree.SubElement(status, TAG, {"id": self.resource, **values})
         return status
 
@@ -66,6 +68,7 @@ def read_duplicates(cib: etree._Element) -> list[Duplicate]:
             tuple(each.get("nodes", "").split()),
             integer_of(each, "time"),
             tuple(each.get("evidence", "").split()),
+            is_true(each.get("outdated-primary")),
         )
         for each in cib.iterfind(f"status/{TAG}")
     ]

@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 from lxml.etree import _Element
 
+from hashell.client.diagnostics import failed
 from hashell.grammar.edit.meta_attributes import find_overriding_members
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
@@ -19,6 +20,7 @@ from hashell.shell.session import Session
 
 #: Judges an edit by the CIB before and after it, and raises HashellError to refuse it.
 Check = Callable[[_Element, _Element], None]
+_GUARD_SECONDS = 300.0
 
 
 def run(verb: str, session: Session, words: list[str]) -> None:
@@ -30,17 +32,40 @@ def run(verb: str, session: Session, words: list[str]) -> None:
 
 
 def force_promotion(session: Session, words: list[str]) -> None:
-    """Promote an outdated replica. Unlike other overrides of a record, this needs -y in a script."""
+    """Promote an outdated replica, and wait for that, because its agent can still refuse.
+
+    Unlike other overrides of a record, this needs -y in a script.
+    """
+    from hashell.operations.wait import take_baseline, wait_for_goals
+
     action = Action("force-promote", words[0], words[1])
     risks = Runner(session, action).find_risks()
     if risks and not session.terminal:
         session.confirm(f"Promote {action.subject} on {action.argument}, and lose the writes that it lacks")
-    run_actions(session, action)
+    baseline = take_baseline(session)
+    runner = run_actions(session, action)
     if risks:
         session.note(
             f"{action.argument} now counts as the current replica of {action.subject}; "
             "rebuild the former primary before it rejoins"
         )
+    if not session.is_file:
+        _wait_for_guard(session, action.subject, action.argument)
+        wait_for_goals(session, baseline, None, runner.goals)
+
+
+def _wait_for_guard(session: Session, resource: str, node: str) -> None:
+    """Wait until `resource guard` no longer holds a crashed instance of PAF. Raises HashellError."""
+    from hashell.deploy.polling import attempts
+    from hashell.model.paf_holds import is_held
+
+    names = [each.get("id", "") for each in session.cib().resource(resource).iter("primitive")]
+    for _ in attempts(_GUARD_SECONDS, 1.0):
+        if not any(is_held(session.cib().root, name, node) for name in names):
+            return
+        session.show_progress(f"waiting for `resource guard` to recover {resource} on {node}")
+    message = f"{resource} is not promoted yet: its recovery on {node} has not ended after {_GUARD_SECONDS:.0f} s"
+    raise failed(message, f"see `journalctl -u hashell-guard` on {node}", reason="timed-out")
 
 
 def run_actions(session: Session, *actions: Action) -> Runner:

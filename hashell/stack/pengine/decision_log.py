@@ -37,6 +37,7 @@ class Kind:
     CAPACITY = "utilization"
     CLONE_MAX = "clone-max"
     CLONE_NODE_MAX = "clone-node-max"
+    ELECTION = "election"  #: an outdated standby of PAF would keep the only current replica from being promoted
     UNMANAGED_HERE = "unmanaged-here"  #: an unmanaged resource stays where it is
     STOPPED = "stopped"  # the target role is Stopped
     MULTIPLE = "multiply-active"

@@ -9,14 +9,17 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from hashell.model import paf_holds
-from hashell.model.replica_list import TRACK_REPLICAS
+from hashell.model.replica_list import TRACK_REPLICAS, split_nodes
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.enums import Role, Variant
-from hashell.stack.pengine.resource_queries import ACTIVE, role_of, single_location
+from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
+
+_PROMOTED_RESOURCES = "status/node_state[@uname=$node]/lrm/*/lrm_resource[lrm_rsc_op/@operation='promote']/@id"
 
 
 def is_tracked(clone: Resource) -> bool:
@@ -42,6 +45,12 @@ def find_list(ws: WorkingSet, clone: Resource) -> tuple[str, str | None]:
     return name, ws.replica_lists.get(name)
 
 
+def read_list(ws: WorkingSet, clone: Resource) -> list[str] | None:
+    """Return the nodes in a clone's list, or None if no list is in force."""
+    listed = find_list(ws, clone)[1] if ws.replica_lists and is_tracked(clone) else None
+    return None if listed is None else split_nodes(listed)
+
+
 def find_healthy_node(instance: Resource) -> Node | None:
     """Return the one node on which an instance runs, unless it has failed or that node is lost."""
     node = single_location(instance, ACTIVE)
@@ -50,26 +59,77 @@ def find_healthy_node(instance: Resource) -> Node | None:
     return node
 
 
-def find_primary(clone: Resource) -> Resource | None:
-    """Return the clone's only promoted instance if that is healthy."""
-    promoted = [instance for instance in clone.children if role_of(instance, True) == Role.PROMOTED]
+def _list_promoted(clone: Resource) -> list[Resource]:
+    return [instance for instance in clone.children if role_of(instance, True) == Role.PROMOTED]
+
+
+def find_primary(ws: WorkingSet, clone: Resource) -> Resource | None:
+    """Return the clone's only promoted instance if that is healthy. An outdated one does not count."""
+    promoted = [instance for instance in _list_promoted(clone) if not _is_self_promoted(ws, instance)]
     return promoted[0] if len(promoted) == 1 and find_healthy_node(promoted[0]) else None
 
 
-def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
-    """Return whether the list of current replicas bans the promotion of a clone's instance on a node.
+def list_outdated_primaries(ws: WorkingSet, clone: Resource) -> list[Node]:
+    """Return the unlisted nodes with a primary that neither the cluster nor an administrator has promoted."""
+    instances = (instance for instance in _list_promoted(clone) if _is_self_promoted(ws, instance))
+    return [node for node in map(find_healthy_node, instances) if node is not None]
 
-    A running primary has the latest writes by definition, even if an older list has won a merge.
+
+def _is_self_promoted(ws: WorkingSet, instance: Resource) -> bool:
+    """Return whether only a probe has found this primary, on an unlisted node, as after a start by an enabled unit.
+
+    A promotion in the node's history outranks the list, because an older list can win a merge or be restored.
     """
-    clone = instance.top()
-    if not ws.replica_lists or not is_tracked(clone):
-        return False
+    clone, node = instance.top(), find_healthy_node(instance)
     _, listed = find_list(ws, clone)
-    if listed is None:
+    if node is None or listed is None or node.name in listed.split():
         return False
-    if node.name in listed.split():
+    promoted = ws.cib.xpath(_PROMOTED_RESOURCES, node=node.name)
+    if not set(list_primitives(clone)).isdisjoint(map(base_name, promoted)):
+        return False
+    # With only some of the nodes in maintenance, the cluster may just have demoted the real primary.
+    is_resting = all(each.maintenance for each in ws.nodes if each is node or each.name in listed.split())
+    return not (is_resting or any(map(_is_unmanaged_on_purpose, instance.leaves())) or ws.in_maintenance)
+
+
+def _is_unmanaged_on_purpose(leaf: Resource) -> bool:
+    return boolean(leaf.meta.get("is-managed")) is False or bool(boolean(leaf.meta.get("maintenance")))
+
+
+def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
+    """Return whether the list of current replicas bans the promotion of a clone's instance on a node."""
+    clone = instance.top()
+    if (listed := read_list(ws, clone)) is None:
+        return False
+    if node.name in listed:
         return is_withheld(ws, clone, node)
-    return not (find_primary(clone) is instance and find_healthy_node(instance) is node)
+    return not (find_primary(ws, clone) is instance and find_healthy_node(instance) is node)
+
+
+def list_data_holders(ws: WorkingSet, clone: Resource) -> list[Node]:
+    """Return the nodes that must get an instance before any other: the primary's, or without one the listed ones.
+
+    Otherwise `clone-max` and the scores can leave only outdated replicas running.
+    """
+    if (listed := read_list(ws, clone)) is None:
+        return []
+    if (primary := find_primary(ws, clone)) is not None:
+        return location_nodes(primary, ACTIVE)
+    return [node for node in map(ws.find_node, listed) if node is not None]
+
+
+def list_election_rivals(ws: WorkingSet, clone: Resource) -> list[Resource]:
+    """Return the instances that must not run while PAF promotes the only current replica.
+
+    PAF refuses a promotion if another standby reports a later position, and a restarted server reports too early a one.
+    """
+    listed = read_list(ws, clone)
+    if listed is None or len(listed) != 1 or not is_paf(clone) or _list_promoted(clone):
+        return []
+    rivals = [instance for instance in clone.children if role_of(instance, False) != Role.PROMOTED]
+    if len(rivals) == len(clone.children):
+        return []
+    return [instance for instance in rivals if instance.managed and location_nodes(instance, ASSIGNED)]
 
 
 def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
@@ -78,13 +138,14 @@ def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
     Another replica may have commits that it lacks, and take no part in PAF's election because it is held. A
     node gives its vote before its probe shows that.
     """
-    if not is_paf(clone) or find_primary(clone) is not None:
+    if not is_paf(clone) or find_primary(ws, clone) is not None:
         return False
     name, listed = find_list(ws, clone)
     members = [each for each in ws.nodes if each.online and each.name in (listed or "").split()]
     is_unknown = any(each.pending or not paf_holds.is_probed(ws.cib, name, each.name) for each in members)
     # An unlisted standby may already have confirmed commits for the primary.
-    is_held = any(paf_holds.is_held(ws.cib, name, each.name) for each in ws.nodes if each.online)
+    held = [each.name for each in ws.nodes if each.online and paf_holds.is_held(ws.cib, name, each.name)]
+    is_held = any(not paf_holds.is_succeeded(ws.cib, name, each) for each in held)
     return (is_unknown or is_held) and node.name != paf_holds.find_last_primary(ws.cib, name)
 
 

@@ -18,6 +18,8 @@ def describe_duplicate(record: Duplicate) -> Problem:
     """Return the problem of a resource that was active twice. It is not severe, so it blocks no rolling restart."""
     name, nodes = record.resource, " and ".join(record.nodes)
     what = f"{name} was active on {nodes} at the same time, which may have damaged its data"
+    if record.is_outdated_primary:
+        what = f"{name} was found promoted on {nodes} with outdated data; any writes that it took there are lost"
     remedy, advice = f"resource cleanup {base_name(name)}", f"; {CHECK_DATA}, then run {{}}"
     return Problem(what, remedy, advice, "resource", base_name(name), severe=False, last=record.when)
 

@@ -91,6 +91,8 @@ def _describe_ban(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
         case Kind.CLONE_NODE_MAX if clone is not None:
             id, most = case.pair(clone, "clone-node-max")[0], clone.clone.clone_node_max
             text = f"{node.name} already runs the maximum number of instances of {clone.id} (clone-node-max={most})"
+        case Kind.ELECTION:
+            text = "it waits for the promotion of the only current replica, which PAF could refuse beside it"
         case Kind.CONNECTION:
             text = f"{node.name} is a guest or remote node, and {rsc.display_id()} cannot run on such nodes"
         case _:

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import package_of
 from hashell.grammar.checks.clones import find_uninterleaved
+from hashell.lightclass import replace
 from hashell.model.operation.failure_records import read_reason, read_result
-from hashell.model.paf_holds import is_hold
+from hashell.model.paf_holds import find_last_primary, is_hold
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine import INF, failcount, find_resource
+from hashell.stack.pengine import INF, Role, failcount, find_list, find_resource
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause, infer_exit_reason
 from hashell.status.why.explanation import FIX, Answer, Cause, Failure
@@ -46,7 +47,8 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
         return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
     if entry.kind == Kind.FAILURE_BAN and is_hold(reason):
         text = f"it has crashed on{at}, and {describe_hold(case.ws, rsc)}"
-        return [Cause(kind=entry.kind, id=id, node=said, text=text)]
+        cause = Cause(kind=entry.kind, id=id, node=said, text=text)
+        return [offer_paf_promotion(case, rsc, cause, at.strip())]
     if entry.kind == Kind.FAILED_STOP:
         text = f"{what}, so it may still be running there"
     elif entry.kind == Kind.FATAL_FAILURE:
@@ -64,6 +66,18 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
     return [
         Cause(kind=entry.kind, id=id, node=said, text=text, remedy=cleanup, first=first, failed=name, failure=failure)
     ]
+
+
+def offer_paf_promotion(case: SchedulerDecisions, rsc: Resource, cause: Cause, node: str) -> Cause:
+    """Add a forced promotion on a node to the cause of a PAF clone's wait, if that awaits no known primary."""
+    leaves = list(rsc.top().leaves())
+    name, listed = find_list(case.ws, rsc.top())
+    is_awaited = any(Role.PROMOTED in (leaf.orig_role, leaf.next_role) for leaf in leaves)
+    is_joining = any(each.pending or each.unclean for each in case.ws.nodes)
+    if listed is None or is_awaited or is_joining or not case.ws.quorate or find_last_primary(case.original, name):
+        return cause
+    first = f"compare the WAL positions of all replicas, and go on only if none is ahead of {node}"
+    return replace(cause, first=first, remedy=f"resource force-promote {rsc.top().id} {node}")
 
 
 def _find_operation(case: SchedulerDecisions, entry: Entry) -> _Element | None:

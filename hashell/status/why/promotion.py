@@ -6,10 +6,11 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.paf_holds import describe_wait
+from hashell.model.paf_holds import describe_wait, is_held
 from hashell.model.replica_list import split_nodes
+from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
-from hashell.stack.pengine import Role, current_node, find_list, is_outdated, parse_role, promotion_score
+from hashell.stack.pengine import Role, current_node, find_list, is_outdated, is_paf, parse_role, promotion_score
 from hashell.stack.pengine.decision_log import Kind
 from hashell.status.why.action_dependencies import (
     blocked_start_causes,
@@ -20,6 +21,7 @@ from hashell.status.why.action_dependencies import (
     will_be_promoted,
 )
 from hashell.status.why.bans import (
+    ban_causes,
     format_points,
     location_name,
     pending_stop_cause,
@@ -29,6 +31,7 @@ from hashell.status.why.bans import (
 )
 from hashell.status.why.colocations import assigned_node_names, constraint_remedy, locate_partner
 from hashell.status.why.explanation import Answer, Cause, Goal
+from hashell.status.why.failures import offer_paf_promotion
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
@@ -149,9 +152,12 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
             return [cause]
     scores = _scores(case, rsc, instance, node)
     if is_outdated(case.ws, instance, node) and not any((cause.value or 0) < 0 for cause in scores):
-        return [_outdated_cause(case, clone, node)]
+        return [_outdated_cause(case, rsc, node)]
     if (score := instance.promotion_priority) < 0:
         negative = [cause for cause in scores if (cause.value or 0) < 0]
+        if negative and _is_disowned_by_paf(case, clone, node):
+            remedy = f"resource force-promote {clone.id} {node.name}"
+            return [replace(negative[0], remedy=remedy), *negative[1:]]
         if negative:
             return [replace(cause, remedy=constraint_remedy(case, cause.id, rsc)) for cause in negative]
         if not any(cause.kind == "promotion-score" for cause in scores):
@@ -165,17 +171,40 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
     return [_promoted_max_cause(case, instance, node)]
 
 
-def _outdated_cause(case: SchedulerDecisions, clone: Resource, node: Node) -> Cause:
-    """Return the cause for an instance that is not in the list of current replicas."""
+def _is_disowned_by_paf(case: SchedulerDecisions, clone: Resource, node: Node) -> bool:
+    """Return whether PAF's last primary has a negative score, which only an outdated primary can have given it."""
+    holders = split_nodes(find_list(case.ws, clone)[1] or "")
+    if not is_paf(clone) or holders[:1] != [node.name]:
+        return False
+    leaves = list(clone.leaves())
+    has_primary = any(Role.PROMOTED in (leaf.orig_role, leaf.next_role) for leaf in leaves)
+    return not has_primary and any(node in each.active_nodes and promotion_score(each, node)[0] < 0 for each in leaves)
+
+
+def _outdated_cause(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
+    """Return the cause for an instance whose promotion the list of current replicas bans."""
+    clone = rsc.top()
     name, listed = find_list(case.ws, clone)
     holders = split_nodes(listed or "")
     if node.name in holders:
         reason = f"a replica that has crashed or is not probed yet may have commits that {node.name} lacks"
-        return Cause(kind="outdated-data", node=node.name, text=f"{describe_wait(case.original, name)}: {reason}")
+        cause = Cause(kind="outdated-data", node=node.name, text=f"{describe_wait(case.original, name)}: {reason}")
+        has_hold = any(is_held(case.original, name, each.name) for each in case.ws.nodes if each.online)
+        return offer_paf_promotion(case, rsc, cause, node.name) if has_hold else cause
     text = f"{' and '.join(holders) or 'no node'} {'have' if len(holders) > 1 else 'has'} the current data of {name}"
     text += f", while the replica on {node.name} may be outdated"
-    because = tuple(cause for each in case.ws.nodes if each.name in holders for cause in node_causes(case, each))
-    return Cause(kind="outdated-data", node=node.name, text=text, because=because)
+    nodes = [each for each in case.ws.nodes if each.name in holders]
+    remedy = f"resource force-promote {clone.id} {node.name}" if node in rsc.active_nodes else ""
+    if not nodes:  # none can return
+        return Cause(kind="outdated-data", node=node.name, text=text, remedy=remedy)
+    is_placed = any(leaf.next_node in nodes for leaf in clone.leaves())
+    promotions = (op for op in case.ws.failed if op.get("operation") == "promote" and op.get("uname") in holders)
+    if is_placed or not any(base_name(op.get("rsc_id", "")) == rsc.xml_id() for op in promotions):
+        because = tuple(cause for each in nodes for cause in node_causes(case, each))
+        return Cause(kind="outdated-data", node=node.name, text=text, because=because)
+    because = tuple(cause for each in nodes for cause in ban_causes(case, rsc, each))
+    text += ", because even a failed promotion may have written"
+    return Cause(kind="outdated-data", node=node.name, text=text, because=because, remedy=remedy)
 
 
 def _promoted_max_cause(case: SchedulerDecisions, instance: Resource, node: Node) -> Cause:

@@ -95,6 +95,7 @@ _REMEDIES = {
         "overcommits {0}, unless it really has {2}={3}",
     ),
     "configure delete": Remedy(lambda cib, id: delete(cib, [id]), Harm.LAST_RESORT, "gives up the constraint {0}"),
+    "resource force-promote": Remedy(None, Harm.LAST_RESORT, "loses any write that the replica on {1} lacks"),
     "node fence": Remedy(None, Harm.LAST_RESORT, "ends everything that still runs on {0}"),
     "node clearstate": Remedy(None, Harm.LAST_RESORT, "risks data corruption, unless {0} is really off"),
 }

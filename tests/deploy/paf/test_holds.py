@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -135,6 +136,65 @@ def test_held_or_withheld_standby_can_be_promoted_by_force(build, node):
     cib = Cib(build("down held standby"))
     force_promotion(cib, "db", node)
     assert read_lists(cib.root) == {"db-server": node}
+
+
+def find_forced_promotions(hashell) -> set[str]:
+    return set(re.findall(r'"remedy": ?"(resource force-promote [^"]+)"', hashell("why", "db", "--output-as=json").out))
+
+
+def let_guard_release(cib_file: Path, node: str) -> etree._Element:
+    cib = etree.parse(cib_file).getroot()
+    for entry in cib.iterfind(f"status/node_state[@uname='{node}']//lrm_rsc_op[@exit-reason]"):
+        entry.attrib.update({"rc-code": "7", "exit-reason": ""})
+    return cib
+
+
+@pytest.mark.parametrize("node", ["node1", "node2", "node3"])
+def test_why_names_a_command_that_ends_the_wait_after_a_crash_in_a_promotion(build, hashell, cib_file, node):
+    """The promotion on node2 has crashed it, and the former primary is back."""
+    assert find_promoted(build("held held standby", "node2 node3", "1001 1000 990")) == []
+    (command,) = (each for each in find_forced_promotions(hashell) if each.endswith(node))
+    assert hashell("-y", *command.split()).code == 0
+    assert find_promoted(let_guard_release(cib_file, node)) == [node]
+
+
+@pytest.mark.parametrize("states", ["down held standby", "held held standby", "stopped held held"])
+def test_why_offers_no_force_while_the_last_primary_is_known(build, hashell, states):
+    build(states)
+    assert not find_forced_promotions(hashell)
+
+
+def test_why_names_a_command_if_an_outdated_primary_has_disowned_the_current_replicas(build, hashell, cib_file):
+    assert find_promoted(build("standby standby standby", "node2 node3", "1001 -1000 -1000")) == []
+    (command,) = find_forced_promotions(hashell)
+    assert hashell("-y", *command.split()).code == 0
+    assert find_promoted(etree.parse(cib_file).getroot()) == ["node2"]
+
+
+def test_held_former_primary_does_not_delay_the_winner_of_an_election(build):
+    assert find_promoted(build("held standby standby", "node2 node3", "1001 1 1000")) == ["node3"]
+
+
+def test_held_standby_delays_the_winner_of_an_election(build):
+    assert find_promoted(build("standby standby held", "node2 node1", "1000 1 990")) == []
+
+
+def test_outdated_standbys_stop_before_the_only_current_replica_is_promoted(build):
+    """PAF would refuse the promotion if one of them reported a later position."""
+    ws = decide(build("standby standby standby", "node2"))
+    (promotion,) = (each for each in ws.actions if each.task == "promote" and not each.optional and each.node)
+    earlier, queue = set(), [promotion]
+    while queue:
+        found = {each.action for each in queue.pop().before} - earlier
+        earlier |= found
+        queue += found
+    stops = (each for each in earlier if each.task == "stop" and each.node and each.rsc.next_node is None)
+    assert {each.node.name for each in stops} == {"node1", "node3"}
+
+
+def test_outdated_standbys_run_while_the_only_current_replica_is_away(build):
+    leaves = (leaf for top in decide(build("down standby standby", "node1")).resources for leaf in top.leaves())
+    assert sum(leaf.next_role == Role.UNPROMOTED for leaf in leaves) == 2
 
 
 def test_force_is_refused_while_the_last_primary_runs(build):

@@ -35,6 +35,7 @@ class Replica:
         self.is_writable = False  #: its promotion has taken effect
         self.has_caught_up = False  #: with a primary, since it started
         self.is_link_broken = False  #: the network that it replicates over, but not the cluster's
+        self.is_self_promoted = False  #: it has started as a primary with its host, and has no clients yet
         self._is_awaited = False  # a primary waits for it, until the timeout
         self._missing_since: float | None = None
         self._left_by: Replica | None = None  # the primary that writes without it, until the cluster must know that
@@ -64,7 +65,7 @@ class Replica:
     def replicate(self) -> None:
         """Connect and disconnect the peers. The client calls this before each write."""
         for peer in self.list_peers() if self.is_writable else ():
-            if self.reaches(peer) and not peer.is_writable:
+            if self.reaches(peer) and not (peer.is_writable or peer.is_self_promoted):
                 peer.data, peer.has_caught_up = self.data, True
                 peer._await()
 
@@ -113,7 +114,12 @@ class Replica:
     def crash(self) -> None:
         """End the server. Its disk keeps the data."""
         self._is_awaited &= not self.primary
-        self.primary = self.is_writable = self.has_caught_up = False
+        self.primary = self.is_writable = self.has_caught_up = self.is_self_promoted = False
+
+    def start_as_primary(self) -> None:
+        """Start the server outside the cluster, as an enabled unit does."""
+        self.node.machine.active[REPLICATED] = None
+        self.is_self_promoted = True
 
     def _become_writable(self) -> None:
         if not self.is_writable:
@@ -152,6 +158,8 @@ class Replica:
 
     def finish(self, job: AgentJob, code: int, seconds: float, done: Callable[[int | None], None]) -> None:
         """Do the agent's work within so many seconds, and pass on its exit code, or None for a timeout."""
+        if self.is_self_promoted and job.action == "monitor" and "b" in self.node.machine.active:
+            self.primary, self.is_self_promoted = True, False  # the cluster has sent the clients here
         done(self.ended(job.action, code))
 
     def kill_agent(self) -> None:
@@ -164,7 +172,7 @@ class Replica:
         if code == OcfCode.OK and action == "stop":
             self.crash()
         elif code == OcfCode.OK and action == "demote":
-            self.primary = self.is_writable = False
+            self.primary = self.is_writable = self.is_self_promoted = False
         elif code == OcfCode.OK and self.primary:
             self._become_writable()
         if code == OcfCode.OK or not self.is_running:
@@ -172,7 +180,7 @@ class Replica:
                 peer.replicate()
             is_behind = not self.has_caught_up and any(peer.is_writable for peer in self.list_peers())
             self._is_reported |= is_behind or not self.is_running
-            score = "10" if self.primary else "-1" if is_behind else "5"
+            score = "10" if self.primary or self.is_self_promoted else "-1" if is_behind else "5"
             self._world.update_attribute(self.node, self.node, SCORE, score if self.is_running else None)
         return self._add_role(action, code)
 
@@ -181,7 +189,7 @@ class Replica:
             return code
         if not self.is_running:
             return OcfCode.NOT_RUNNING
-        return OcfCode.PROMOTED if action == "monitor" and self.primary else code
+        return OcfCode.PROMOTED if action == "monitor" and (self.primary or self.is_self_promoted) else code
 
 
 class PairedReplica(Replica):

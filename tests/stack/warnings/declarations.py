@@ -147,6 +147,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "crmd/scheduler_client/duplicates.py": {"is active on several": Status("failure_messages.describe_duplicate")},
     "crmd/state_machine.py": {"exiting after an error": EXITS, "exiting while resources": PENDING},
     "crmd/transition/engine.py": {"actions that cannot start": NOT_RUNNING, "timed out waiting": FAILED},
+    "crmd/transition/replica_keeper.py": {"is not current": Status("failure_messages.describe_duplicate")},
     "daemon_base.py": {"lost the connection": RECONNECTS},
     "election/state_machine.py": {"ignored ": BAD_MESSAGE, "election timed out": REPAIRED},
     "fencing_lease/interface_watcher.py": {

@@ -12,6 +12,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.faults import Fault, FaultId
+from hashell.model.operation.duplicates import Duplicate
 from hashell.model.replica_list import SET_PATH, ListPlan, build_list, build_pair, build_path, format_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
@@ -53,6 +54,8 @@ class ReplicaKeeper:
                 self._update(plan.resource, plan.wanted, graph)
             if plan.misplaced_score:
                 self._move_score(*plan.misplaced_score)
+            if plan.outdated_primaries:
+                self._report_outdated(plan.resource, tuple(plan.outdated_primaries))
         self.remove_lost(graph, held)
 
     def remove_lost(self, graph: Transition, held: Collection[str]) -> None:
@@ -178,6 +181,12 @@ class ReplicaKeeper:
         else:
             update = build_pair(resource, value)
             ctx.cib("cib_modify", build_path(resource, former), update, CallOption.XPATH, handle_reply)
+
+    def _report_outdated(self, resource: str, nodes: tuple[str, ...]) -> None:
+        ctx = self._ctx
+        ctx.log("error", f"{resource} is promoted on {' '.join(nodes)}, but the replica there is not current")
+        record = Duplicate(resource, nodes, int(ctx.epoch), is_outdated_primary=True)
+        ctx.cib("cib_modify", "status", record.build_status(), CallOption.CAN_CREATE)
 
     def _move_score(self, name: str, value: str, outdated: str, current: str) -> None:
         self._ctx.log("notice", f"setting {name} on {current}, which is a current replica")

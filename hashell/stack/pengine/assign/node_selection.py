@@ -22,6 +22,7 @@ from hashell.stack.pengine.constructors.colocations import new_colocation
 from hashell.stack.pengine.decision_log import Kind, scores_of
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role, Variant
 from hashell.stack.pengine.node_ranking import any_usable, best_entry, copy_table, is_node_available, is_usable
+from hashell.stack.pengine.replica_lists import list_data_holders
 from hashell.stack.pengine.resource_queries import current_node, role_of
 from hashell.stack.pengine.unpack.location_scores import ban
 from hashell.stack.pengine.unpack.node_scores import threshold_reached
@@ -269,7 +270,7 @@ def _distribute(
         entry.count = 0
         available += is_node_available(entry.node)
     optimal = max(1, max_total // available) if available else 1
-    assigned = 0
+    assigned = _assign_data_holders(ws, collective, max_total, max_per_node) if max_total < available else 0
     for instance in instances:
         if assigned >= max_total:
             break
@@ -283,6 +284,24 @@ def _distribute(
             ban(ws, instance, None, Kind.CLONE_MAX)
         elif _assign_instance(ws, instance, None, max_per_node) is not None:
             assigned += 1
+
+
+def _assign_data_holders(ws: WorkingSet, clone: Resource, max_total: int, max_per_node: int) -> int:
+    """Assign an instance to each usable node that has a clone's current data, and return their number."""
+    holders, assigned = list_data_holders(ws, clone), 0
+    for node in holders:
+        instance = _choose_instance(clone, node, holders) if assigned < max_total else None
+        if instance is not None:
+            assigned += _assign_early(ws, instance, node, max_per_node, len(clone.allowed_nodes) * max_per_node + 1)
+    return assigned
+
+
+def _choose_instance(clone: Resource, node: Node, holders: list[Node]) -> Resource | None:
+    """Return the unassigned instance that runs on a node, or else a stopped one, or else one without current data."""
+    free = [each for each in clone.children if each.unassigned and not each.removed]
+    own = [each for each in free if current_node(each) is node]
+    movable = [each for each in free if each.managed and current_node(each) not in holders]
+    return next(iter(own or sorted(movable, key=lambda each: current_node(each) is not None)), None)
 
 
 def _preferred_current_node(instance: Resource, optimal: int) -> Node | None:

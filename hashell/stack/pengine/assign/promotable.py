@@ -10,13 +10,14 @@ from hashell.model.values.scores import add_scores, parse_score
 from hashell.stack.pengine.assign.colocation_scores import apply_colocation
 from hashell.stack.pengine.assign.colocations import colocations_as_dependent, colocations_as_primary, has_influence
 from hashell.stack.pengine.assign.instance_order import instance_comparison
+from hashell.stack.pengine.assign.node_assignment import assign_resource
 from hashell.stack.pengine.assign.score_listing import show_promotion
 from hashell.stack.pengine.assign.score_propagation import ACTIVE, NONNEGATIVE, with_preferences
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role
 from hashell.stack.pengine.merge_sort import merge_sort
 from hashell.stack.pengine.node_ranking import is_node_available
-from hashell.stack.pengine.replica_lists import is_outdated
+from hashell.stack.pengine.replica_lists import is_outdated, list_election_rivals
 from hashell.stack.pengine.resource_queries import ASSIGNED, location_nodes, node_attribute, role_of, single_location
 from hashell.stack.pengine.unpack.location_scores import ban
 
@@ -116,6 +117,10 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
             _set_next_promoted(instance)
         else:
             promoted += _set_role(ws, clone, instance, promoted)
+    for instance in list_election_rivals(ws, clone):
+        ban(ws, instance, None, Kind.ELECTION)
+        assign_resource(ws, instance, None, force=True, stop_if_fail=True)
+        _set_next_unpromoted(instance)
 
 
 def _is_promoted_in_maintenance(instance: Resource) -> bool:

@@ -19,6 +19,7 @@ from hashell.stack.pengine.replica_lists import (
     is_paf,
     is_tracked,
     is_withheld,
+    list_outdated_primaries,
     list_primitives,
 )
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes
@@ -92,7 +93,7 @@ class _Replicas:
         self._ws, self._clone = ws, clone
         self._name, self._stored = find_list(ws, clone)
         self._instances = {node: each for each in clone.children for node in location_nodes(each, ACTIVE)}
-        self._primary = find_primary(clone)
+        self._primary = find_primary(ws, clone)
         self._is_primary_staying = self._primary is not None and not _has_action(self._primary, "demote", "stop")
 
     def plan(self, *, may_change: bool) -> ListPlan:
@@ -104,6 +105,7 @@ class _Replicas:
         plan = plan._replace(starts_with_primary=is_paf(clone))
         if not may_change:
             return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
+        plan = plan._replace(outdated_primaries=tuple(node.name for node in list_outdated_primaries(self._ws, clone)))
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
             if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
                 return plan._replace(needs_review=True)  # a probe with the expected result starts no transition

@@ -1,0 +1,106 @@
+"""Which primaries the scheduler trusts, and how the list of current replicas places instances."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from lxml import etree
+
+from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
+from hashell.model.values.dates import from_epoch
+from hashell.stack.pengine import Role, schedule
+from tests.operations.test_commit import FENCING, Site, attributes, prop
+from tests.shell.runningcib import let_run
+
+KEY = "1:1:0:6f4f1b2c-0d3b-4a1e-9a55-000000000000"
+PROBED = {"rc-code": "8"}
+PROMOTED = {"operation": "promote", "transition-key": KEY, "transition-magic": f"0:0;{KEY}"}
+
+
+@pytest.fixture
+def build(hashell, cib_file):
+    """Return a function that writes a CIB in which `db` runs on some nodes, with another last result on node1."""
+
+    def build(listed: str, running: str, result: dict[str, str], text: str = "", meta: str = "") -> Site:
+        site = Site(hashell, cib_file)
+        site.load(f"{FENCING}primitive db ocf:pacemaker:Stateful\nclone dbs db meta promotable=true {meta}\n")
+        site.load(f"property dc-version={DC_VERSION}\n{text}\n")
+        site.write(attributes("master-db", "10", "5", "5"))
+        if listed:
+            site.write(prop(SET_ID, f"{PREFIX}db", listed))
+        let_run(cib_file, db=running)
+        cib = site.cib()
+        cib.find("status/node_state[@uname='node1']//lrm_rsc_op").attrib.update(result)
+        cib_file.write_bytes(etree.tostring(cib))
+        return site
+
+    return build
+
+
+def decide(site: Site):
+    """Return the role that each node's instance is to have, and the plan for the list."""
+    ws = schedule(site.cib(), now=from_epoch(1700000000, 0)).working_set
+    leaves = [leaf for top in ws.resources if top.id == "dbs" for leaf in top.leaves() if leaf.next_node]
+    return {leaf.next_node.name: leaf.next_role for leaf in leaves}, ws.replica_plans[0]
+
+
+def test_a_probed_primary_on_an_unlisted_node_is_demoted(build):
+    roles, plan = decide(build("node2", "node1 node2", PROBED))
+    assert (roles["node1"], roles["node2"]) == (Role.UNPROMOTED, Role.PROMOTED)
+    assert (plan.wanted, plan.outdated_primaries) == ("node2", ("node1",))
+
+
+def test_the_maintenance_of_its_own_node_does_not_make_it_current(build):
+    _, plan = decide(build("node2", "node1 node2", PROBED, "node node1 attributes maintenance=true"))
+    assert (plan.wanted, plan.outdated_primaries) == ("node2", ("node1",))
+
+
+@pytest.mark.parametrize(
+    ("listed", "result", "text", "meta"),
+    [
+        pytest.param("", PROBED, "", "", id="first list"),
+        pytest.param("node2", PROMOTED, "", "", id="older list"),
+        pytest.param("node2", PROBED, "property maintenance-mode=true", "", id="cluster maintenance"),
+        pytest.param("node2", PROBED, "", "maintenance=true", id="resource maintenance"),
+        pytest.param("node2", PROBED, "", "is-managed=false", id="unmanaged"),
+        pytest.param(
+            "node2", PROBED, "\n".join(f"node node{n} attributes maintenance=true" for n in (1, 2)), "", id="nodes"
+        ),
+    ],
+)
+def test_a_primary_that_the_cluster_or_an_administrator_has_promoted_is_listed(build, listed, result, text, meta):
+    roles, plan = decide(build(listed, "node1 node2", result, text, meta))
+    assert (roles["node1"], plan.wanted, plan.outdated_primaries) == (Role.PROMOTED, "node1", ())
+
+
+PREFERENCES = "location one dbs 100: node1\nlocation two dbs 200: node2"
+
+
+@pytest.mark.parametrize("running", ["", "node1 node2", "node1"])
+def test_a_listed_node_gets_an_instance_first(build, running):
+    roles, _ = decide(build("node3", running, {}, PREFERENCES, "clone-max=2"))
+    assert roles["node3"] == Role.PROMOTED and len(roles) == 2
+
+
+def test_a_listed_node_that_is_banned_gets_no_instance(build):
+    roles, _ = decide(build("node3", "", {}, "location away dbs -inf: node3", "clone-max=2"))
+    assert roles == {"node1": Role.UNPROMOTED, "node2": Role.UNPROMOTED}
+
+
+def test_the_primary_does_not_leave_for_an_outdated_node(build):
+    """It would be stopped there, return to the listed node, and leave again."""
+    preferences = "location two dbs 100: node2\nlocation three dbs 200: node3"
+    roles, _ = decide(build("node1", "node1", PROMOTED, preferences, "clone-max=2"))
+    assert roles == {"node1": Role.PROMOTED, "node3": Role.UNPROMOTED}
+
+
+def list_remedies(site: Site) -> list[str]:
+    return re.findall(r'"remedy": ?"([^"]+)"', site.hashell("why", "dbs", "--output-as=json").out)
+
+
+def test_why_names_a_command_if_no_node_is_listed(build):
+    site = build("-", "node1 node2 node3", {})
+    assert "resource force-promote dbs node2" in list_remedies(site)
+    site.run("-y", "resource", "force-promote", "dbs", "node2")
+    assert decide(site)[0]["node2"] == Role.PROMOTED

@@ -118,6 +118,11 @@ class NodeSettings:
         return self.run_dir / "ipc" / "unwritten-cib.xml"
 
     @property
+    def ticket_records(self) -> Path:
+        """The CIB manager's copy of the tickets, for its successor on a running node."""
+        return self.run_dir / "ipc" / "tickets.xml"
+
+    @property
     def rotation_marker(self) -> Path:
         """The file that exists while the authkey on disk may differ from the one that the running nodes use."""
         return self.authkey.with_name("authkey.rotating")

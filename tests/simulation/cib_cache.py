@@ -14,6 +14,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.cib_requests.processing import CibOutcome, CibRequest, RequestContext
 from hashell.model.cib_requests.status_updates import execute_request
+from hashell.stack.cib.ticket_records import read_states
 
 _KEPT = 200  #: documents and changes; managers are never so far apart
 #: The operations that the primary executes like any other manager. Only patches differ, and no transaction has one.
@@ -29,7 +30,7 @@ class CibCache:
     def __init__(self) -> None:
         self.message = 0
         self._documents: OrderedDict[bytes, etree._Element] = OrderedDict()
-        self._changes: OrderedDict[tuple[int, int, bool, bool, bool], tuple[etree._Element, CibOutcome]] = OrderedDict()
+        self._changes: OrderedDict[tuple[object, ...], tuple[etree._Element, CibOutcome]] = OrderedDict()
 
     def common(self, document: etree._Element) -> etree._Element:
         """Return the shared document that equals this one."""
@@ -41,7 +42,9 @@ class CibCache:
     def carry_out(self, cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
         """Return the outcome of a request, without modifying `cib`."""
         primary = around.primary and request.op not in _ALIKE
-        key = (id(cib), self.message, primary, around.with_digest, around.behind)
+        # Each manager writes its own tickets into a copy that it adopts.
+        tickets = str(read_states(request.data)) if request.is_update and request.data is not None else ""
+        key = (id(cib), self.message, primary, around.with_digest, around.behind, tickets)
         if key not in self._changes:
             outcome = execute_request(copy_tree(cib), request, around)
             changed = outcome.patch is not None and not outcome.rc and not request.options & CallOption.DRYRUN

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 
 from lxml import etree
 
+from hashell.stack.cib.ticket_records import TicketRecords
+
 FULL, BROKEN = "No space left on device", "Input/output error"
 _USUAL_SECONDS = 0.005
 
@@ -15,7 +17,9 @@ _USUAL_SECONDS = 0.005
 class Disk:
     document: etree._Element | None = None
     is_provisional: bool = False
-    has_changed_tickets: bool = False
+    revocations: TicketRecords | None = None
+    #: In the run directory, with the supervisor under which they were saved.
+    tickets: tuple[object, TicketRecords | None] = (None, None)
     witness_term: int | None = None  #: on a voter
     discarded: list[etree._Element] = field(default_factory=list)
     seconds: float = _USUAL_SECONDS  #: duration of one write

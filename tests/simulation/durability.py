@@ -17,11 +17,11 @@ class DurabilityScenarios(ScenarioSteps):
     def revocation_during_isolation(self) -> None:
         """The majority revokes a ticket while a node that cannot be fenced counts more updates."""
         isolated, other = self._choose_nodes()
-        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted=True))
+        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted="true"))
         self._cluster.power.failing = 1.0
         self._cut_off(isolated)
         self._net.run(self._pick.choice("wait", (0.0, 1.0, 4.0)))
-        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted=False))
+        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted="false"))
         self._net.run(3.0)
         for _ in range(60):
             self._cluster.set_attribute(isolated, isolated)
@@ -29,10 +29,33 @@ class DurabilityScenarios(ScenarioSteps):
         self._reunite()
 
     @step("node other")
+    def reboots_beside_ticket_holder(self) -> None:
+        """All nodes reboot except an isolated one, which alone has the ticket then."""
+        self._reboot_all_but_one(revokes=False)
+
+    @step("node other")
+    def reboots_after_revocation(self) -> None:
+        """All nodes that have revoked a ticket reboot, and then meet an isolated one that still has it."""
+        self._reboot_all_but_one(revokes=True)
+
+    def _reboot_all_but_one(self, *, revokes: bool) -> None:
+        isolated, other = self._choose_nodes()
+        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted="true"))
+        self._cluster.power.failing = 1.0
+        self._cut_off(isolated)
+        self._net.run(4.0)
+        if revokes:
+            self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted="false"))
+        for node in self._cluster.nodes.values():
+            if node is not isolated:
+                self._power_off(node)
+        self._reunite()
+
+    @step("node other")
     def isolation_after_reboot(self) -> None:
         """A node boots without its network, so it has lost the tickets, and counts updates of its own."""
         isolated, other = self._choose_nodes()
-        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted=True))
+        self._await_acknowledgement(self._cluster.ledger.set_ticket(other, "T", granted="true"))
         self._await_acknowledgement(self._cluster.ledger.commit(other))  # resets num_updates
         self._net.run(0.5)
         self._reboot_isolated(isolated)
@@ -126,7 +149,7 @@ class DurabilityScenarios(ScenarioSteps):
             node.machine.disk.repair()
 
     def _reunite(self) -> None:
-        """Heal the network and check the writes, before further faults may legitimately erase the tickets."""
+        """Heal the network and check the writes."""
         self._net.heal()
         nodes = self._cluster.nodes
         for _ in range(120):
@@ -135,6 +158,5 @@ class DurabilityScenarios(ScenarioSteps):
             self._net.run(1.0)
             if self._cluster.settled(list(nodes)):
                 self._cluster.ledger.check(nodes[1])
-                self._cluster.ledger.forget_tickets()
                 return
         self._cluster.violated(f"the nodes do not rejoin: {self._cluster.report()}")

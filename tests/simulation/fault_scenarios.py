@@ -69,6 +69,8 @@ class FaultScenarios(Interference, Switchovers, Migrations, LayoutScenarios, Dur
             (3, self.loss_behind_a_slow_action),
             (1, self.revocation_during_isolation),
             (1, self.isolation_after_reboot),
+            (1, self.reboots_beside_ticket_holder),
+            (1, self.reboots_after_revocation),
             (1, self.edits_without_quorum),
             (1, self.power_cut_with_slow_disks),
             (1, self.power_cut_with_full_disks),

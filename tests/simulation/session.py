@@ -88,10 +88,8 @@ class Session:
         self._update(node, name, value)
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str]) -> None:
-        status = etree.Element("status")
-        etree.SubElement(etree.SubElement(status, "tickets"), "ticket_state", {"id": ticket, **values})
         self._connect("cib")
-        self._world.configure(self.node.id, "status", etree.tostring(status, encoding="unicode"), CallOption.NONE)
+        self._world.ledger.set_ticket(self.node, ticket, **values)
 
     async def cleanup(self, resource: str = "", node: str = "", *_operation: str) -> None:
         cib = self.read()

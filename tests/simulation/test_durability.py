@@ -12,6 +12,7 @@ from tests.simulation.forks import Fork
 
 THREE = Layout(3)
 MERGES = ("revocation_during_isolation", "isolation_after_reboot", "edits_without_quorum")
+MERGES += ("reboots_beside_ticket_holder", "reboots_after_revocation")
 POWER_CUTS = ("power_cut_with_slow_disks", "power_cut_with_full_disks", "edits_on_node_that_missed_a_write")
 
 

@@ -201,7 +201,7 @@ def test_a_node_that_does_not_return_from_a_late_reboot_is_fenced_before_its_res
 def test_a_revoked_ticket_ends_the_wait_for_a_reboot(policy: str) -> None:
     stage = Stage(ClusterScenario(1, rounds=0))
     cluster, fencings = stage.cluster, stage.cluster.judge.fencings
-    cluster.ledger.set_ticket(stage.dc, "T", granted=True)
+    cluster.ledger.set_ticket(stage.dc, "T", granted="true")
     stage.net.run(1.0)
     cluster.configure(stage.dc.id, "constraints", f'<rsc_ticket id="t" rsc="a" ticket="T" loss-policy="{policy}"/>')
     crash_and_outrun_the_device(stage, boot=20.0)
@@ -210,7 +210,7 @@ def test_a_revoked_ticket_ends_the_wait_for_a_reboot(policy: str) -> None:
     cluster.power.delay = 0.0
     stage.net.run(6.0)
     assert fencings[stage.victim.name] == 1, "a granted ticket does not end the wait"
-    cluster.ledger.set_ticket(stage.dc, "T", granted=False)
+    cluster.ledger.set_ticket(stage.dc, "T", granted="false")
     assert stage.net.run_until(lambda: fencings[stage.victim.name] == 2, 4.0)
 
 

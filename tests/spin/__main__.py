@@ -23,9 +23,6 @@ def list_variants(model: str) -> Iterator[tuple[list[str], bool]]:
     """Yield the switches of each variant, and whether the properties must hold in it."""
     yield [], True
     yield from (([switch], False) for switch in list_switches(model) if switch.startswith("WITHOUT_"))
-    if model == "merge":
-        yield ["TICKET", "NO_RESTARTS"], True
-        yield ["TICKET"], False
 
 
 def check(model: str, switches: list[str], *, must_hold: bool) -> bool:

@@ -48,12 +48,7 @@ byte increments = 1;              /* bit set: the copies for which an increment 
 #define IS_MEMBER(n) ((members >> n) & 1)
 #define MATCHES(n) (IS_MEMBER(n) && memory[n] == memory[0])
 
-#ifdef TICKET
-#define SAVED(n) (2 * TERM(n))
-#else
-#define SAVED(n) memory[n]
-#endif
-#define IS_STORED(n) (disk[n] == SAVED(n))
+#define IS_STORED(n) (disk[n] == memory[n])
 
 /* Receipts for a new term. */
 #ifdef WITHOUT_STORED_TERM
@@ -65,7 +60,7 @@ byte increments = 1;              /* bit set: the copies for which an increment 
 #define REACHABLE_COPIES(n) (IS_MEMBER(n) * (255 << (2 * TERM(n))))
 
 /* Receipts for the change. A receipt with a higher base term would only delay the reply, so it is taken to be late. */
-#if defined(TICKET) || defined(WITHOUT_STORED_CHANGE)
+#ifdef WITHOUT_STORED_CHANGE
 #define HOLDS(n) MATCHES(n)
 #else
 #define HOLDS(n) (MATCHES(n) && IS_STORED(n))
@@ -148,7 +143,7 @@ inline acknowledge() {
 
 active [NODES] proctype cib_manager() {
     do
-    :: d_step { !IS_STORED(self) -> disk[self] = SAVED(self); send_increments(); printf("node %d stores\n", self) }
+    :: d_step { !IS_STORED(self) -> disk[self] = memory[self]; send_increments(); printf("node %d stores\n", self) }
     :: d_step {
         IS_MEMBER(self) && HAS_INCREMENT(self) ->
         memory[self] = memory[self] + 2;
@@ -157,7 +152,6 @@ active [NODES] proctype cib_manager() {
     }
     :: d_step { CAN_TAKE(self, NEXT) -> take_copy(NEXT); printf("node %d copies node %d\n", self, NEXT) }
     :: d_step { CAN_TAKE(self, PREVIOUS) -> take_copy(PREVIOUS); printf("node %d copies node %d\n", self, PREVIOUS) }
-#ifndef NO_RESTARTS
     :: d_step {
         !IS_WAITING(self) && memory[self] != disk[self] ->
         memory[self] = disk[self];
@@ -167,7 +161,6 @@ active [NODES] proctype cib_manager() {
         fi;
         printf("node %d restarts from its disk\n", self)
     }
-#endif
     :: d_step { install_membership(ALL - (1 << self)); printf("membership without node %d\n", self) }
     od
 }

@@ -39,8 +39,8 @@ class HeldChange:
     reply: etree._Element
     patch: etree._Element | None  #: None if the client waits for the commit of the whole CIB
     term: int
-    needs_disk: bool = True  #: false for tickets, which are never stored
-    has_tickets: bool = False
+    needs_disk: bool = True  #: false for tickets, whose commands must not fail because of a disk
+    tickets: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)
@@ -153,12 +153,6 @@ class Commits:
         """Withhold a client's reply while the cluster members are asked to confirm that they stored its CIB change."""
         return self._ask(_Poll(change))
 
-    @property
-    def holds_revocation(self) -> bool:
-        """Whether the reply to a change that may revoke a ticket is being withheld."""
-        patches = (poll.change.patch for poll in self._polls.values() if poll.change is not None)
-        return any(patch is not None and patchset_checks.may_revoke_ticket(patch) for patch in patches)
-
     def recheck(self, cib: etree._Element) -> list[Effect]:
         """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""
         effects: list[Effect] = []
@@ -214,7 +208,8 @@ class Commits:
         self._count += 1
         label = f"{self._run}-{self._count}"
         self._polls[label] = _Poll(poll.change, poll.age)
-        effects: list[Effect] = [SendPeer(receipts.build_request(label), None)]
+        tickets = poll.change.tickets if poll.change is not None else ()
+        effects: list[Effect] = [SendPeer(receipts.build_request(label, tickets), None)]
         if not self._is_ticking:
             self._is_ticking = True
             effects.append(SetTimer(TICK_TIMER, _TICK_SECONDS))
@@ -227,7 +222,7 @@ class Commits:
         tally, waits_for_all = WriteQuorum(self.partition, own, poll.answers), poll.age < _GRACE_SECONDS
         if (change := poll.change) is not None:
             verdict = tally.judge_change(
-                change.term, needs_disk=change.needs_disk, has_tickets=change.has_tickets, waits_for_all=waits_for_all
+                change.term, needs_disk=change.needs_disk, has_tickets=bool(change.tickets), waits_for_all=waits_for_all
             )
             if change.patch is None:
                 verdict = self._judge_wait(tally, verdict, waits_for_all=waits_for_all)

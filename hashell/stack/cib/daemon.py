@@ -20,10 +20,11 @@ from hashell.model.witness import CAUGHT_UP_KEY, TERM_KEY, WITNESS_KEY, WitnessS
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, SaveTickets, WriteDisk
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
+from hashell.stack.cib.ticket_file import TicketFile
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
@@ -58,6 +59,7 @@ class CibDaemon(Daemon[CibCore]):
         snapshot = Snapshot(settings.cib_snapshot)
         self._unwritten = snapshot.load() if settings.resumes else None
         self._writer = DiskWriter(storage, on_result=self._disk_written, snapshot=snapshot)
+        self._tickets = TicketFile(settings.ticket_records, settings.supervisor_id)
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
@@ -67,6 +69,7 @@ class CibDaemon(Daemon[CibCore]):
         self.actions |= {
             NotifyClients: self._notify,
             WriteDisk: self._write,
+            SaveTickets: lambda effect: self._tickets.save(effect.records),
             ReportCaughtUp: lambda _effect: self._witness.set(CAUGHT_UP_KEY, 1),
             ReportTerm: lambda effect: self._witness.set(TERM_KEY, effect.term),
             KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
@@ -85,11 +88,11 @@ class CibDaemon(Daemon[CibCore]):
             groups=unix_groups,
             unguarded=lambda: "" if self.settings.embedded else self_fencing.find_watchdog_problem(self.settings),
             is_provisional=(unwritten or loaded).is_provisional,
-            has_changed_tickets=(unwritten or loaded).has_changed_tickets,
+            revocations=loaded.revocations,
             list_discarded=self._writer.list_discarded,
             measure_stall=self._writer.measure_stall,
         )
-        return core, core.restore_unwritten(unwritten.document) if unwritten else []
+        return core, core.resume(unwritten.document if unwritten else None, self._tickets.load(), self.now())
 
     async def start_serving(self) -> None:
         await self.listen()
@@ -181,10 +184,7 @@ class CibDaemon(Daemon[CibCore]):
 
     def _write(self, effect: WriteDisk) -> None:
         self._writer.write(
-            effect.document,
-            effect.serial,
-            is_provisional=effect.is_provisional,
-            has_changed_tickets=effect.has_changed_tickets,
+            effect.document, effect.serial, is_provisional=effect.is_provisional, revocations=effect.revocations
         )
 
     def _disk_written(self, serial: int, error: str) -> None:

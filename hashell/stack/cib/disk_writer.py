@@ -16,6 +16,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.internal_errors import report_task_failure
 from hashell.stack.process_setup import log_level
 
@@ -50,7 +51,8 @@ class DiskWriter:
         self._unwritten: etree._Element | None = None
         self._on_result = on_result
         self._serial = 0
-        self._markers = {"is_provisional": False}
+        self._is_provisional = False
+        self._revocations: TicketRecords | None = None
         self._discarded: list[etree._Element] = []
         self._storage = storage
         self._retry = retry
@@ -95,11 +97,11 @@ class DiskWriter:
         serial: int = 0,
         *,
         is_provisional: bool = False,
-        has_changed_tickets: bool = False,
+        revocations: TicketRecords | None = None,
     ) -> None:
         self._waiting = self._unwritten = document
         self._serial = serial
-        self._markers = {"is_provisional": is_provisional, "has_changed_tickets": has_changed_tickets}
+        self._is_provisional, self._revocations = is_provisional, revocations
         self._wake.set()
         if self._snapshot_timer is None:
             self._snapshot_timer = asyncio.get_running_loop().call_later(_SNAPSHOT_SECONDS, self._update_snapshot)
@@ -117,7 +119,7 @@ class DiskWriter:
         if self._unwritten is None:
             self._snapshot.delete()
         else:
-            self._snapshot.save(self._unwritten, **self._markers)
+            self._snapshot.save(self._unwritten, is_provisional=self._is_provisional)
 
     async def _work(self) -> None:
         while self._waiting is not None:
@@ -125,7 +127,14 @@ class DiskWriter:
             self._wake.clear()
             serial, discarded = self._serial, tuple(self._discarded)
             self._writing_since = time.monotonic()
-            notes = await asyncio.to_thread(self._storage.store, document, time.ctime(), discarded, **self._markers)
+            notes = await asyncio.to_thread(
+                self._storage.store,
+                document,
+                time.ctime(),
+                discarded,
+                is_provisional=self._is_provisional,
+                revocations=self._revocations,
+            )
             self._writing_since = None
             error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
             if not error:

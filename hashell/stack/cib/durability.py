@@ -10,13 +10,14 @@ from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.processing import CibOutcome, CibRequest, operation_kind
 from hashell.model.witness import WitnessState
-from hashell.stack.cib import admin_epoch, patchset_checks, receipts
+from hashell.stack.cib import admin_epoch, receipts
 from hashell.stack.cib.clients import Clients
 from hashell.stack.cib.commits import Commits, HeldChange
 from hashell.stack.cib.effects import KeepDiscarded, WriteDisk
 from hashell.stack.cib.local_cib import LocalCib
-from hashell.stack.cib.restarts import Restart
 from hashell.stack.cib.term_reports import TermReports
+from hashell.stack.cib.ticket_records import TicketRecords
+from hashell.stack.cib.tickets import Tickets
 from hashell.stack.effects import Effect, LogLine, SendPeer
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
@@ -30,14 +31,15 @@ class Durability:
     """Connects the local CIB to the disk, the receipts and the term.
 
     `is_provisional` means that the CIB loaded from disk has changes that a partition merge may still discard, and
-    `has_changed_tickets` that this node may have revoked a ticket without a majority.
+    `revocations` are those that were stored with it.
     """
 
-    def __init__(self, cib: LocalCib, clients: Clients, *, is_provisional: bool, has_changed_tickets: bool) -> None:
+    def __init__(
+        self, cib: LocalCib, clients: Clients, *, is_provisional: bool, revocations: TicketRecords | None
+    ) -> None:
         self.commits = Commits(cib.node, self._release, lambda: cib.document)
         self.issuer = receipts.ReceiptIssuer()
-        self.restart = Restart(CibVersion.of(cib.document))
-        self.has_changed_tickets = has_changed_tickets
+        self.tickets = Tickets(cib, clients, self.commits.partition, revocations)
         self.knows_terms = {cib.node}  #: members that raise terms themselves
         self.user_admin_epoch = 0
         self._cib = cib
@@ -73,19 +75,29 @@ class Durability:
     ) -> list[Effect]:
         """Follow a successful request that was applied to `previous`, and write the CIB if that is needed."""
         kind = operation_kind(request.op)
-        markers = (self._is_provisional, self.has_changed_tickets)
+        was_provisional = self._is_provisional
         before, after = CibVersion.of(previous), CibVersion.of(self._cib.document)
         effects = self._follow_term(element, before, after)
         if request.is_update and request.is_full_replace:
             effects += self._finish_merge(previous, request.source or "", is_replaced=outcome.config_changed)
         elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
             self._is_provisional |= not self.commits.partition.has_majority
-        if outcome.patch is not None and not request.is_update and not self.commits.partition.has_majority:
-            self.has_changed_tickets |= patchset_checks.may_revoke_ticket(outcome.patch)
         writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
-        if writes or before[:2] != after[:2] or markers != (self._is_provisional, self.has_changed_tickets):
+        if writes or before[:2] != after[:2] or was_provisional != self._is_provisional:
             effects.append(self.write())
         return effects
+
+    def store_tickets(self) -> list[Effect]:
+        """Save the ticket records if they have changed, and write the revocations to disk if that is needed."""
+        return [*self.tickets.save(), self.write()] if self.tickets.needs_write else self.tickets.save()
+
+    def merge_tickets(self, sender: str, message: etree._Element) -> list[Effect]:
+        """Merge a peer's ticket records, and fail the unacknowledged changes that they undo."""
+        previous = self._cib.document
+        effects = self.tickets.handle_report(sender, message)
+        if self._cib.document is not previous:
+            effects += self.commits.recheck(self._cib.document)
+        return self.store_tickets() + effects
 
     def may_lead_alone(self) -> bool:
         """Return whether a partition without a majority may raise `admin_epoch` so that its CIB wins a later merge.
@@ -98,28 +110,31 @@ class Durability:
         return has_tickets and not self._cib.peer_versions.behind and self.knows_terms.issuperset(self._cib.members)
 
     def write(self) -> WriteDisk:
-        # A revocation may have been applied before this node noticed that it was cut off.
-        self.has_changed_tickets |= self.commits.holds_revocation and not self.commits.partition.has_majority
         serial = self.issuer.start_write()
         self._term_reports.start_write(serial, self._cib.document)
-        return WriteDisk(self._cib.document, serial, self._is_provisional, self.has_changed_tickets)
+        return WriteDisk(self._cib.document, serial, self._is_provisional, self.tickets.start_write())
 
     def answer_change(
-        self, element: etree._Element, request: CibRequest, outcome: CibOutcome, before: CibVersion
+        self,
+        element: etree._Element,
+        request: CibRequest,
+        outcome: CibOutcome,
+        before: CibVersion,
+        tickets: tuple[str, ...],
     ) -> list[Effect]:
         """Reply to a local client's CIB change.
 
-        For a user's change to the configuration or a ticket, the reply waits until the change is safely replicated.
+        For a user's change to the configuration or to `tickets`, the reply waits until the change is safely replicated.
         """
         reply = messages.reply(element, outcome.rc, outcome.output)
         is_exempt = request.is_update or element.get("cib_host") or element.get("cib_clientname") in _FAILOVER_CLIENTS
-        if outcome.patch is not None and not (is_exempt or outcome.rc or request.options & CallOption.DRYRUN):
-            version = CibVersion.of(self._cib.document)
-            needs_disk = outcome.config_changed or version[:2] != before[:2]
-            has_tickets = patchset_checks.touches_tickets(outcome.patch)
-            if needs_disk or has_tickets:
-                change = HeldChange(reply, outcome.patch, version.admin_epoch, needs_disk, has_tickets)
-                return self.commits.hold(change)
+        version = CibVersion.of(self._cib.document)
+        needs_disk = outcome.patch is not None and (outcome.config_changed or version[:2] != before[:2])
+        if (needs_disk or tickets) and not (is_exempt or outcome.rc or request.options & CallOption.DRYRUN):
+            patch = etree.Element("diff") if outcome.patch is None else outcome.patch
+            if outcome.patch is None:
+                patch.extend(self.tickets.build_revocation_checks(tickets))
+            return self.commits.hold(HeldChange(reply, patch, version.admin_epoch, needs_disk, tickets))
         return self._clients.send(element, reply)
 
     def _release(self, change: HeldChange) -> list[Effect]:
@@ -136,7 +151,9 @@ class Durability:
     def handle_receipt(self, sender: str, label: str, element: etree._Element) -> list[Effect]:
         requester = element.get("cib_isreplyto")
         if requester is None:
-            return [self.issuer.issue(sender, label, self._cib.document, self.commits.partition.base_term)]
+            self.tickets.restamp(receipts.read_tickets(element))
+            effects = self.store_tickets()  # The receipt must cover this write.
+            return [*effects, self.issuer.issue(sender, label, self._cib.document, self.commits.partition.base_term)]
         return self.commits.receive(sender, label, receipts.read_receipt(element)) if self._cib.is_us(requester) else []
 
     def outrank_departed(self) -> list[Effect]:
@@ -150,7 +167,6 @@ class Durability:
         """
         if after.admin_epoch == before.admin_epoch:
             return []
-        self.restart.finish()
         if admin_epoch.is_increment(element):
             self._cib.peer_versions.taken(after, before)  # otherwise a late greeting would set the version back
             return [
@@ -171,12 +187,8 @@ class Durability:
         If the sync overwrote configuration changes made in a partition without a majority, also back up the old CIB,
         `previous`.
         """
-        if not self._cib.peer_versions.behind and (self.commits.partition.is_quorate or not self._cib.is_us(sender)):
-            self.restart.finish()
-            self.has_changed_tickets &= self._cib.is_us(sender)
         effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
-        is_marked = self._is_provisional or self.has_changed_tickets
-        if is_marked and not is_replaced and self._cib.is_us(sender):  # the peers may have rejected it
+        if self._is_provisional and not is_replaced and self._cib.is_us(sender):  # the peers may have rejected it
             self._adoption_digests = {}
             effects.append(SendPeer(messages.ping(ADOPTION_PING), None))
         elif is_replaced or self.commits.partition.has_majority:
@@ -192,7 +204,7 @@ class Durability:
         """Record a member's CIB digest, to confirm that all members have adopted the CIB that this node sent.
 
         Adoption is confirmed when all digests match and the partition has a majority. The local CIB is then saved
-        without the markers of changes that a partition merge could undo.
+        without the marker of changes that a partition merge could undo.
         """
         digests = self._adoption_digests
         if digests is None:
@@ -202,6 +214,6 @@ class Durability:
             digests.get(name, "") != digest for name in self._cib.members
         ):
             return []
-        self._is_provisional = self.has_changed_tickets = False
+        self._is_provisional = False
         self._adoption_digests = None
         return [self.write()]

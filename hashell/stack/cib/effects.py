@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.effects import Effect
 
 
@@ -27,7 +28,14 @@ class WriteDisk(Effect):
     document: etree._Element
     serial: int = 0
     is_provisional: bool = False  #: it has changes that no majority of the nodes has seen
-    has_changed_tickets: bool = False  #: this node has changed a ticket without a majority
+    revocations: TicketRecords | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class SaveTickets(Effect):
+    """A request to save the ticket records in the run directory, before any later effect."""
+
+    records: TicketRecords
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
-"""Checks whether a CIB patchset changes tickets, and whether its changes are present in a CIB. No I/O.
+"""Checks whether the changes of a CIB patchset are present in a CIB. No I/O.
 
-The CIB manager uses them to decide when it may confirm a change to the client.
+The CIB manager uses this to decide when it may confirm a change to the client.
 """
 
 from __future__ import annotations
@@ -8,24 +8,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.cib_requests.xml_operations import find_matching_child, matches_of
-from hashell.model.values.scalars import is_true
 
 _TICKETS = "/cib/status/tickets"
-
-
-def touches_tickets(patch: etree._Element) -> bool:
-    """Whether the patchset creates, changes or deletes the state of a ticket."""
-    return any(map(_is_ticket_change, patch.iterchildren("change")))
-
-
-def may_revoke_ticket(patch: etree._Element) -> bool:
-    """Whether the patchset changes a ticket in any other way than by granting or activating it."""
-    return not all(_is_grant(change) for change in patch.iterchildren("change") if _is_ticket_change(change))
-
-
-def _is_grant(change: etree._Element) -> bool:
-    states = list(change.iter("ticket_state"))
-    return bool(states) and all(is_true(each.get("granted")) and not is_true(each.get("standby")) for each in states)
 
 
 def is_in_effect(patch: etree._Element, cib: etree._Element) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import deque
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from lxml import etree
@@ -47,11 +48,20 @@ def compute_fingerprint(cib: etree._Element) -> str:
     return digest.hexdigest()
 
 
-def build_request(label: str) -> etree._Element:
-    """Build the broadcast that asks every member to report which CIB it has stored."""
+def build_request(label: str, tickets: Iterable[str] = ()) -> etree._Element:
+    """Build the broadcast that asks every member to report which CIB it has stored.
+
+    It names the `tickets` whose change waits for the answers.
+    """
     request = messages.ping(0)
     request.set("cib_ping_id", _PREFIX + label)
+    request.extend(etree.Element("held-ticket", id=ticket) for ticket in tickets)
     return request
+
+
+def read_tickets(request: etree._Element) -> list[str]:
+    """Return the tickets that a request for receipts names."""
+    return [each.get("id", "") for each in request.iterchildren("held-ticket")]
 
 
 def read_label(message: etree._Element) -> str:

@@ -21,7 +21,7 @@ log = logging.getLogger("cib")
 
 
 class Snapshot:
-    """The file with an unwritten CIB and its markers."""
+    """The file with an unwritten CIB and its marker."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -38,13 +38,11 @@ class Snapshot:
         loaded.document.set("num_updates", "0")
         prepare_loaded(loaded.document)
         loaded.is_provisional = saved.get("provisional") == "True"
-        loaded.has_changed_tickets = saved.get("changed-tickets") == "True"
         return loaded
 
-    def save(self, document: etree._Element, *, is_provisional: bool, has_changed_tickets: bool) -> None:
+    def save(self, document: etree._Element, *, is_provisional: bool) -> None:
         saved = etree.Element("unwritten")
         saved.set("provisional", str(is_provisional))
-        saved.set("changed-tickets", str(has_changed_tickets))
         saved.append(copy_without_status(document))
         try:
             write_atomically(self._path, etree.tostring(saved), mode=0o600, durable=False)

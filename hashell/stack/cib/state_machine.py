@@ -24,7 +24,7 @@ Input methods, all returning effects in the order in which they are to be carrie
     timer(name, now)                        a timer has expired
     shutdown(now)                           stop gracefully; ends with Exit
 
-Effects specific to this core: KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk.
+Effects specific to this core: KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, SaveTickets, WriteDisk.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.schema import upgrade_target
 from hashell.model.values.scalars import integer
 from hashell.model.witness import WitnessState
-from hashell.stack.cib import admin_epoch, modify_epoch, receipts, transactions
+from hashell.stack.cib import admin_epoch, modify_epoch, receipts, ticket_records, transactions
 from hashell.stack.cib.clients import Clients, LocalClient, read_options
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, HeldChange
 from hashell.stack.cib.digest_survey import SURVEY_TIMER
@@ -66,8 +66,8 @@ from hashell.stack.cib.durability import Durability
 from hashell.stack.cib.effects import ReportCaughtUp
 from hashell.stack.cib.legacy_copies import REPEAT_TIMER, is_chosen_by_dc
 from hashell.stack.cib.local_cib import LocalCib
-from hashell.stack.cib.restarts import Restart
 from hashell.stack.cib.sync import DIGEST_TIMER, Sync
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages, storage_report
 
@@ -89,8 +89,8 @@ class CibCore:
     """The CIB manager's state machine.
 
     If the CIB is unusable, `status` is a nonzero error code with which requests are answered. `is_provisional` means
-    that the CIB loaded from disk has changes that a partition merge may still discard, and `has_changed_tickets` that
-    this node may have revoked a ticket without a majority.
+    that the CIB loaded from disk has changes that a partition merge may still discard, and `revocations` are the
+    ticket revocations that were stored with it.
 
     Callbacks supply information about the host. `clock_text(now)` formats the time for `cib-last-written`.
     `groups(user)` returns a user's UNIX groups. `unguarded()` returns the reason why watchdog fencing must not be
@@ -109,7 +109,7 @@ class CibCore:
         carry_out: Callable[[etree._Element, CibRequest, RequestContext], CibOutcome] = execute_request,
         unguarded: Callable[[], str] = str,
         is_provisional: bool = False,
-        has_changed_tickets: bool = False,
+        revocations: TicketRecords | None = None,
         list_discarded: Callable[[], Sequence[str]] = tuple,
         measure_stall: Callable[[], int] = int,
     ) -> None:
@@ -117,9 +117,7 @@ class CibCore:
         self._cib = LocalCib(node, document, status)
         self.peer_versions = self._cib.peer_versions
         self._clients = Clients(self._cib, groups)
-        self._durability = Durability(
-            self._cib, self._clients, is_provisional=is_provisional, has_changed_tickets=has_changed_tickets
-        )
+        self._durability = Durability(self._cib, self._clients, is_provisional=is_provisional, revocations=revocations)
         self._sync = Sync(self._cib, self._clients, self._durability)
         self._list_discarded = list_discarded
         self._measure_stall = measure_stall
@@ -259,13 +257,15 @@ class CibCore:
         """
         may_lead_alone = self._durability.may_lead_alone()
         self._durability.void_receipts(names)
+        self._durability.tickets.handle_members(names, now)
         self._cib.members = list(names)
         self._sync.transfers.retain_senders(() if fallen else names)  # a node that left may already be back
         if self._cib.stopping and len(self._cib.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
         effects = self._sync.greet(names, has_node_left=bool(fallen)) + self._clients.notify_departure(fallen)
         term = CibVersion.of(self.document).admin_epoch
-        return effects + self._durability.commits.set_members(names, term, now, may_lead_alone=may_lead_alone)
+        effects += self._durability.commits.set_members(names, term, now, may_lead_alone=may_lead_alone)
+        return self._durability.store_tickets() + effects
 
     def quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
         """Record whether this partition has quorum, and how many nodes it has.
@@ -273,7 +273,9 @@ class CibCore:
         `reachable` is the number of nodes in the current membership, and `configured` is the number in corosync.conf.
         Both exclude voting-only nodes.
         """
-        return self._durability.commits.set_quorum(reachable, configured, is_quorate=is_quorate)
+        effects = self._durability.commits.set_quorum(reachable, configured, is_quorate=is_quorate)
+        self._durability.tickets.confirm_provisional()
+        return self._durability.store_tickets() + effects
 
     def witness(self, state: WitnessState | None) -> list[Effect]:
         """Record which term the voter has stored. The state is None in a cluster without a voter."""
@@ -306,7 +308,9 @@ class CibCore:
         if op == "ping" and for_us:
             return self._sync.handle_ping_reply(sender, element)
         if op == "ping" and element.get("cib_ping_id") == messages.GREETING:
-            return self._sync.handle_greeting(sender, element)
+            return self._durability.merge_tickets(sender, element) + self._sync.handle_greeting(sender, element)
+        if op == "noop" and element.find(ticket_records.TAG) is not None:
+            return self._durability.merge_tickets(sender, element)
         if op == "cib_upgrade":
             return self._upgrade_message(sender, kind, element, for_us, now)
         if element.get("cib_update") == "true":
@@ -421,13 +425,9 @@ class CibCore:
             return self._clients.answer(element, self._cib.status, None) if ours else []
         if request.op == "cib_apply_diff" and self._sync.skip_diff():
             return self._clients.answer(element, Rc.DIFF_RESYNC, None) if ours else []
-        if (
-            request.op == "cib_apply_diff" and self.peer_versions.behind
-        ):  # nodes with a newer CIB would reject the patch
-            return [
-                *self._sync.request_resync(),
-                *(self._clients.answer(element, Rc.DIFF_RESYNC, None) if ours else []),
-            ]
+        if request.op == "cib_apply_diff" and self.peer_versions.behind:  # nodes with a newer CIB would reject it
+            refusal = self._clients.answer(element, Rc.DIFF_RESYNC, None) if ours else []
+            return self._sync.request_resync() + refusal
         if self._durability.is_void_increment(element, request.source):
             return []
         # A clock that was set back must not suppress digests until it catches up.
@@ -436,7 +436,11 @@ class CibCore:
         around = RequestContext(self._clock_text(now), self.primary, with_digest, self._groups, behind)
         self._sync.void_comparison()
         effects = self._sync.yield_to_copy(element, request)
+        if is_copy := request.is_update and request.is_full_replace:
+            request, report = self._durability.tickets.correct_copy(request)
+            effects += report
         before = CibVersion.of(self.document)
+        tickets: tuple[str, ...] = ()
         outcome = self._carry_out(self.document, request, around)
         if outcome.patch is not None and outcome.patch.get("digest") is not None:
             self._patch_digest_at = now
@@ -444,10 +448,11 @@ class CibCore:
             if request.is_update and outcome.patch is not None and affects_digest(outcome.patch.findall("change")):
                 versions = f"{CibVersion.of(self.document)} -> {CibVersion.of(outcome.document)}"
                 effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
-            if request.is_update and request.is_full_replace:
+            if is_copy:
                 self.peer_versions.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
                 effects += self._sync.repeat_unannounced(element, request, is_binding=False)
-            effects += self._activate(element, request, outcome)
+            tickets, stored = self._activate(element, request, outcome)
+            effects += stored
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
             level, why = ("warning", outcome.reason) if outcome.reason else ("info", rc_text(outcome.rc))
@@ -468,21 +473,30 @@ class CibCore:
             )
         if outcome.rc == Rc.OLD_DATA:
             effects += self._sync.correct_stale_sender(request)
-            if request.is_update and request.is_full_replace and is_chosen_by_dc(request, self.document):
+            if is_copy and is_chosen_by_dc(request, self.document):
                 effects += self._sync.repeat_unannounced(element, request, is_binding=True)
         if ours:
-            effects += self._durability.answer_change(element, request, outcome, before)
+            effects += self._durability.answer_change(element, request, outcome, before, tickets)
         return effects
 
-    def _activate(self, element: etree._Element, request: CibRequest, outcome: CibOutcome) -> list[Effect]:
+    def _activate(
+        self, element: etree._Element, request: CibRequest, outcome: CibOutcome
+    ) -> tuple[tuple[str, ...], list[Effect]]:
+        """Make a request's result the local CIB. Return the tickets that the request concerns, and the effects."""
         if is_replaced := _replaces_whole_cib(request):
             self._cib.status = 0
         previous = self.document
         if outcome.patch is not None:
             self._cib.activate(outcome.document)
-        effects = self._durability.record_change(element, request, outcome, previous)
+        tickets: tuple[str, ...]
+        if request.is_update and request.is_full_replace:
+            tickets, effects = (), self._durability.tickets.record_copy(request.source)
+        else:
+            tickets, effects = self._durability.tickets.record_request(request), []
+        effects += self._durability.record_change(element, request, outcome, previous)
+        effects += self._durability.store_tickets()
         # Even without a local change: Pacemaker 2.1.5 counts some no-op changes, which puts its copy ahead.
-        return [*effects, self._sync.schedule_comparison(is_replaced=is_replaced)]
+        return tickets, [*effects, self._sync.schedule_comparison(is_replaced=is_replaced)]
 
     # -- durability ------------------------------------------------------------------------------------------
 
@@ -490,11 +504,13 @@ class CibCore:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
         return self._durability.finish_write(serial, error)
 
-    def restore_unwritten(self, document: etree._Element) -> list[Effect]:
-        """Start with a CIB that an earlier process had not yet stored, in place of the one from the disk."""
-        self.document, self._cib.status = document, 0
-        self._durability.restart = Restart(CibVersion.of(document))
-        return [self._durability.write()]
+    def resume(self, unwritten: etree._Element | None, tickets: TicketRecords | None, now: float) -> list[Effect]:
+        """Start with what an earlier process on this running node left: a CIB that it had not stored, and tickets."""
+        if unwritten is not None:
+            self.document, self._cib.status = unwritten, 0
+        if tickets is not None:
+            self._durability.tickets.restore(tickets, now)
+        return [] if unwritten is None else [self._durability.write()]
 
     # -- timers ----------------------------------------------------------------------------------------------
 

@@ -32,13 +32,14 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import find_cib_problems
 from hashell.model.schema.elements import find_violations
 from hashell.model.text.xml_format import parse, pretty
+from hashell.stack.cib.ticket_records import TicketRecords
 
 SERIES = 100
 _LIVE, _SIGNATURE, _SEQUENCE = "cib.xml", "cib.xml.sig", "cib.last"
 #: Exists while cib.xml has changes that no majority of the nodes has seen.
 _PROVISIONAL = "cib.provisional"
-#: Exists while this node may have revoked a ticket without a majority of the nodes.
-_CHANGED_TICKETS = "cib.tickets-changed"
+#: The ticket revocations that this node has seen.
+_REVOCATIONS = "cib.revocations"
 #: Not "cib-": such files are loaded as backups.
 _DISCARDED = "discarded-"
 _DISCARDED_FILE = re.compile(_DISCARDED + r"[0-9.]+-[0-9a-f]+\.xml")
@@ -180,7 +181,7 @@ class LoadedCib:
     status: int = 0
     notes: list[Diagnostic] = field(default_factory=list)
     is_provisional: bool = False
-    has_changed_tickets: bool = False
+    revocations: TicketRecords | None = None
 
 
 class ReadOnlyCibDirectory:
@@ -247,7 +248,13 @@ class CibStorage:
         elif version := parse_schema_version(document.get("validate-with")):
             notes += [violation.as_warning() for violation in islice(find_violations(document, version), 1)]
         status, names = Rc.SCHEMA_VALIDATION if wrong else 0, self._names()
-        return LoadedCib(document, status, notes, _PROVISIONAL in names, _CHANGED_TICKETS in names)
+        return LoadedCib(document, status, notes, _PROVISIONAL in names, self._load_revocations())
+
+    def _load_revocations(self) -> TicketRecords | None:
+        try:
+            return TicketRecords.from_xml(parse(self._files.read(_REVOCATIONS)))
+        except (OSError, etree.XMLSyntaxError):
+            return None
 
     def _load_live(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
         try:
@@ -387,25 +394,26 @@ class CibStorage:
         discarded: Iterable[etree._Element],
         *,
         is_provisional: bool,
-        has_changed_tickets: bool = False,
+        revocations: TicketRecords | None = None,
     ) -> list[Diagnostic]:
         """Save the CIB to disk, after backing up the `discarded` configurations that a peer's CIB replaced.
 
         `is_provisional` means that the CIB has changes which a partition merge may still discard. A marker file records
-        this, so that those changes are backed up even if the merge follows a restart. Another records
-        `has_changed_tickets`. To be safe against power loss, a marker is created before the CIB is saved, and removed
-        only after a successful save.
+        this, so that those changes are backed up even if the merge follows a restart. To be safe against power
+        loss, the marker and the `revocations` are written before the CIB, and the marker is removed only after it.
         """
-        markers = {_PROVISIONAL: is_provisional, _CHANGED_TICKETS: has_changed_tickets}
         try:
             kept = [self._keep_discarded(each) for each in discarded]
-            for name in (name for name, is_set in markers.items() if is_set and name not in self._names()):
-                self._files.write_new(name, b"", 0o600)
+            if is_provisional and _PROVISIONAL not in self._names():
+                self._files.write_new(_PROVISIONAL, b"", 0o600)
+                self._files.sync()
+            if revocations is not None and revocations != self._load_revocations():
+                self._files.write_new("cib.tmp.revocations", etree.tostring(revocations.to_xml()), 0o600)
+                self._files.rename("cib.tmp.revocations", _REVOCATIONS)
                 self._files.sync()
             notes = self.save(document, now_text)
-            if not any(isinstance(note, CibNotWritten) for note in notes):
-                for name in (name for name, is_set in markers.items() if not is_set):
-                    self._files.remove(name)
+            if not is_provisional and not any(isinstance(note, CibNotWritten) for note in notes):
+                self._files.remove(_PROVISIONAL)
         except OSError as error:
             return [CibNotWritten(file=self._path(_LIVE), reason=error.strerror or str(error))]
         return [*kept, *notes]

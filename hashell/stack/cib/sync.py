@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from lxml import etree
 
-from hashell.model.cib.document import Rc, copy_tree
+from hashell.model.cib.document import Rc
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.processing import CibRequest
 from hashell.stack.cib.clients import Clients
@@ -18,7 +18,6 @@ from hashell.stack.cib.durability import ADOPTION_PING, Durability
 from hashell.stack.cib.legacy_copies import LegacyCopies
 from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.local_cib import LocalCib
-from hashell.stack.cib.restarts import find_lost_tickets, must_yield
 from hashell.stack.cib.transfers import Transfers, read_copy_number
 from hashell.stack.effects import Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
@@ -95,34 +94,13 @@ class Sync:
         theirs, ours = CibVersion.of(greeting), self._cib.peer_versions.get_version_at_join(sender)
         if ours is None:
             return []
-        own_greeting = self._build_greeting(ours)
-        is_peer_yielding = must_yield(greeting, own_greeting)
-        self._cib.peer_versions.await_version(sender, ours if is_peer_yielding else theirs)
-        if is_peer_yielding:
-            return []
-        if must_yield(own_greeting, greeting):
-            ours = min(ours, theirs._replace(epoch=theirs.epoch - 1))
-        elif (
-            not self._durability.has_changed_tickets
-            and (tickets := find_lost_tickets(own_greeting, greeting)) is not None
-        ):
-            return self._adopt_tickets(greeting, tickets)
+        self._cib.peer_versions.await_version(sender, theirs)
         return self._compare(sender, greeting, theirs, ours)
 
     def _build_greeting(self, version: CibVersion) -> etree._Element:
-        return self._durability.restart.build_greeting(
-            version, self._cib.document, self._durability.commits.partition.configured
-        )
-
-    def _adopt_tickets(self, greeting: etree._Element, tickets: etree._Element) -> list[Effect]:
-        """Add a peer's tickets to the local CIB, which is newer and will replace the peer's, unless it has its own."""
-        document = self._cib.snapshot()
-        status = document.find("status")
-        if status is None or status.find("tickets") is not None:
-            return []
-        status.append(copy_tree(tickets))
-        self._cib.document = document
-        return self._clients.notify(greeting, Rc.OK, messages.reload_patch(CibVersion.of(document)))
+        greeting = messages.greeting(version)
+        greeting.append(self._durability.tickets.to_xml())
+        return greeting
 
     def _compare(
         self, sender: str, message: etree._Element, theirs: CibVersion, ours: CibVersion | None
@@ -135,7 +113,7 @@ class Sync:
         effects: list[Effect] = [
             LogLine("info", f"the CIB of {sender} is newer (version {theirs}) than the local CIB (version {ours})")
         ]
-        if CibVersion.of(self._cib.document)[:2] >= theirs[:2]:  # by changes before this message, or after a restart
+        if CibVersion.of(self._cib.document)[:2] >= theirs[:2]:  # by changes before this message
             effects += self._set_version_back(message, ours)
         return effects
 

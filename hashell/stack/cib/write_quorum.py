@@ -146,11 +146,9 @@ class WriteQuorum:
     def _has_lead(self, *, has_tickets: bool) -> bool:
         """Return whether the term has advanced far enough for a change to outrank the absent nodes.
 
-        Without a majority, a ticket change also waits for the disk. Should this node restart, the marker there keeps
-        it from taking its peer's tickets (`restarts.py`).
+        A ticket change also waits for the disks of a majority, so that a revocation outlasts their reboot.
         """
-        needs_marker = has_tickets and not self.partition.has_majority
-        return self.lead >= LEAD and (self.own.is_stored or not needs_marker)
+        return self.lead >= LEAD and (not has_tickets or self.may_raise_term)
 
     def judge_change(self, term: int, *, needs_disk: bool, has_tickets: bool, waits_for_all: bool) -> Verdict:
         """Decide whether enough nodes hold a CIB change for it to count as committed.

@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.stack.cib.disk_writer import RETRY_SECONDS
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, SaveTickets, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.effects import Effect, ReplyClient
 from hashell.stack.wire.peers.peer_cache import GroupChange
@@ -33,8 +33,11 @@ class CibManager(Process):
             clock_text=lambda _now: _WRITTEN,
             carry_out=copies.carry_out,
             is_provisional=disk.is_provisional,
-            has_changed_tickets=disk.has_changed_tickets,
+            revocations=disk.revocations,
         )
+        supervisor, tickets = disk.tickets
+        self.core.resume(None, tickets if supervisor is self.node.supervisor else None, self.now())
+        self.actions[SaveTickets] = self._save_tickets
         self._queued: WriteDisk | None = None
         self._is_writing = self._is_quorate = False
         self._reachable = 0
@@ -105,6 +108,9 @@ class CibManager(Process):
         if client_id in self.clients:
             self.clients[client_id].answer(element)
 
+    def _save_tickets(self, asked: SaveTickets) -> None:
+        self.node.machine.disk.tickets = (self.node.supervisor, asked.records)
+
     def _write(self, asked: WriteDisk) -> None:
         self._queued = asked
         self._start_write()
@@ -130,7 +136,7 @@ class CibManager(Process):
         disk = self.node.machine.disk
         if not disk.error:
             disk.document, disk.is_provisional = asked.document, asked.is_provisional  # never changed in place
-            disk.has_changed_tickets = asked.has_changed_tickets
+            disk.revocations = asked.revocations
             disk.discarded += self._discarded
             self._discarded.clear()
         return disk.error

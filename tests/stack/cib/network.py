@@ -9,17 +9,16 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, SaveTickets, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 
 SYNC = int(CallOption.SYNC_CALL)
 
 
 class Node:
-    def __init__(
-        self, network: Network, name: str, document: etree._Element | None, status: int, **markers: bool
-    ) -> None:
+    def __init__(self, network: Network, name: str, document: etree._Element | None, status: int, **markers) -> None:
         self.network, self.name = network, name
         self.core = CibCore(name, empty_cib() if document is None else document, status=status, **markers)
         self.timers: dict[str, float] = {}
@@ -32,7 +31,8 @@ class Node:
         self.disk_error = ""
         self.is_disk_stalled = False
         self.unfinished: WriteDisk | None = None
-        self.has_changed_tickets = False  #: the marker of the latest write
+        self.revocations = markers.get("revocations")  #: on disk
+        self.tickets: TicketRecords | None = None  #: in the run directory
         self.log: list[str] = []
         self.exit: int | None = None
 
@@ -50,7 +50,9 @@ class Node:
                     self.notes.append((effect.client_ids, effect.element))
                 case WriteDisk():
                     self.written.append(effect.document)
-                    self.unfinished, self.has_changed_tickets = effect, effect.has_changed_tickets
+                    self.unfinished = effect
+                case SaveTickets():
+                    self.tickets = effect.records
                 case KeepDiscarded():
                     self.discarded.append(effect.document)
                 case SetTimer():
@@ -64,6 +66,8 @@ class Node:
         self.core.check_invariants()
         if self.unfinished is not None and not self.is_disk_stalled:
             write, self.unfinished = self.unfinished, None
+            if not self.disk_error:
+                self.revocations = write.revocations
             self.run(self.core.disk_written(write.serial, self.disk_error))
 
     def client(self, name: str = "c", **options) -> str:

@@ -302,7 +302,7 @@ async def test_the_snapshot_follows_the_changes_behind_a_hung_write(tmp_path) ->
     resumed.release()
     await until(lambda: results == [1])
     saved = Snapshot(tmp_path / "snapshot").load()
-    assert (saved.document.get("epoch"), saved.is_provisional, saved.has_changed_tickets) == ("8", True, False)
+    assert (saved.document.get("epoch"), saved.is_provisional) == ("8", True)
 
     resumed.release()
     await writer.close()

@@ -18,6 +18,7 @@ from hashell.model.cib.document import Rc, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.model.text.xml_format import parse, pretty
 from hashell.stack.cib.storage import CibDirectory, CibStorage, ReadOnlyCibDirectory
+from hashell.stack.cib.ticket_records import TicketRecords
 
 
 class Crash(BaseException):
@@ -266,6 +267,8 @@ _WRITER = """
 import sys
 from pathlib import Path
 from hashell.model.cib.document import empty_cib
+from hashell.model.cib.version import CibVersion
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.cib.storage import CibDirectory, CibStorage
 storage = CibStorage(CibDirectory(Path(sys.argv[1])))
 document = empty_cib()
@@ -330,10 +333,10 @@ def test_discarded_configuration_is_kept_but_never_loaded(tmp_path):
     assert storage.load().document.get("admin_epoch") == "0"
 
 
-def test_marker_of_a_ticket_change_survives_a_restart_until_a_later_write_ends_it(tmp_path):
+def test_revocations_are_stored_even_if_the_configuration_is_unchanged(tmp_path):
     storage = CibStorage(CibDirectory(tmp_path), str(tmp_path))
-    storage.store(empty_cib(), "", [], is_provisional=False, has_changed_tickets=True)
-    loaded = storage.load()
-    assert loaded.has_changed_tickets and not loaded.is_provisional
-    storage.store(empty_cib(), "", [], is_provisional=False)
-    assert not storage.load().has_changed_tickets
+    for floors in ({}, {"T": CibVersion(2, 5, 1)}):
+        storage.store(empty_cib(), "", [], is_provisional=False, revocations=TicketRecords(2, 1, floors=floors))
+        assert storage.load().revocations == TicketRecords(2, 1, floors=floors)
+    (tmp_path / "cib.revocations").write_text("<ticket-rec")
+    assert storage.load().revocations is None

@@ -99,7 +99,11 @@ class Tickets:
         return tuple(sorted(concerned))
 
     def restamp(self, tickets: Collection[str]) -> None:
-        """Move the tickets whose change awaits its acknowledgement to the present term, which absent nodes lack."""
+        """Move the tickets whose change awaits its acknowledgement to the present term, which absent nodes lack.
+
+        An older release does not name its `tickets`, so the revocations of this membership always count.
+        """
+        tickets = {*tickets, *self._revoked}
         term = CibVersion.of(self._cib.document).admin_epoch
         self._record(ticket for ticket in tickets if self._known.get_generation(ticket).admin_epoch < term)
         self._record(ticket for ticket in tickets if self._known.get_state(ticket) != self._states.get(ticket))

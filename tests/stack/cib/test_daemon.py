@@ -119,6 +119,24 @@ async def test_configuration_survives_a_restart_and_status_does_not(stack):
     await client.close()
 
 
+@pytest.mark.parametrize(("supervisor", "granted"), [("first", ["true"]), ("second", [])])
+async def test_ticket_survives_a_restart_of_the_daemon_but_not_of_the_services(stack, supervisor, granted):
+    await (await connected(stack)).close()
+    await stack.end()
+    stack.settings = replace(stack.settings, supervisor_id="first")
+    await stack.start()
+    client = await connected(stack)
+    await client.modify("status", parse('<status><tickets><ticket_state id="T" granted="true"/></tickets></status>'))
+    await client.close()
+    await stack.end()
+
+    stack.settings = replace(stack.settings, supervisor_id=supervisor)
+    await stack.start()
+    client = await connected(stack)
+    assert (await client.query()).xpath("status/tickets/*/@granted") == granted
+    await client.close()
+
+
 async def test_the_local_copy_follows_any_change(stack):
     watcher = await connected(stack, "watcher", on_diff=lambda element: None)
     client = await connected(stack)

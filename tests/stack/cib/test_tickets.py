@@ -8,6 +8,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, Rc, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.model.text.xml_format import parse
+from hashell.stack.cib import receipts
 from hashell.stack.cib.ticket_file import TicketFile
 from hashell.stack.cib.ticket_records import TAG, Record, TicketRecords
 from hashell.stack.wire.cib import messages
@@ -147,7 +148,10 @@ def test_revocation_beside_an_absent_node_waits_for_the_disks():
     assert rc == 0 and caveat
 
 
-def test_revocation_outranks_renewals_by_a_node_that_has_not_noticed_its_isolation():
+@pytest.mark.parametrize("names_tickets", [True, False], ids=["current", "older_release"])
+def test_revocation_outranks_renewals_by_a_node_that_has_not_noticed_its_isolation(names_tickets, monkeypatch):
+    if not names_tickets:
+        monkeypatch.setattr(receipts, "read_tickets", lambda _request: [])
     net = start()
     net.nodes = {"n3": net["n3"]}
     for number in range(5):

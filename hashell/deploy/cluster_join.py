@@ -37,7 +37,7 @@ from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import find_local_address, is_reachable
 from hashell.deploy.host_setup.latency import choose_token_timeout, measure_latency
 from hashell.deploy.host_setup.system import enable_running, prepare
-from hashell.deploy.join_records import plan_first_term, plan_unlisting
+from hashell.deploy.join_records import plan_first_term, plan_unlisting, require_current_records
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.node_files import NodeFile, plan_files, read_files
@@ -167,10 +167,21 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
     addresses = _own_addresses(text, options)
     disks = None if options.voter else setup_for_joining_host(contact, this_host())
     found = JoinTarget(contact, text, addresses, disks, options.voter or local_hostname() in text.voters())
+    check_quorum(found)
     tokens = read_files(contact, [] if found.voter else [TOKEN_FILE, locate_ledger(TOKEN_FILE)])
     users = ssh_keys.fetch_users(contact) or ssh_keys.choose_users([contact])
     apart = ssh_keys.need_exchange(contact, found.others, users)
     return replace(found, apart=apart, files=list(tokens.values()), users=users)
+
+
+def check_quorum(joining: JoinTarget) -> None:
+    """Raise HashellError if this host's vote could let an outdated node promote its replica.
+
+    A cluster's only voter cannot, because it abstains until it has met all nodes.
+    """
+    is_witness = joining.voter and set(joining.text.voters()) <= {local_hostname()}
+    if not is_witness and not is_cluster_running(NodeSettings()):
+        require_current_records(joining.contact, fetch_cib(joining.contact))
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
@@ -328,7 +339,7 @@ def _plan_from_cib(joining: JoinTarget, conf: str, *, is_new: bool) -> list[Step
         except HashellError:
             continue  # a voter, or a node that has never run
         if joining.voter:
-            return plan_first_term(here, cib, CorosyncText(conf)) if is_new else []
+            return plan_first_term(here, member, cib, CorosyncText(conf)) if is_new else []
         unlisting = plan_unlisting(member, cib, here.name) if is_new else []
         return [*plan_provisioning(cib, required_secrets(cib), members, here), *unlisting]
     return []
@@ -351,6 +362,7 @@ def join(progress: ProgressCallback, running: LocalCluster, options: Options, jo
         called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
         origin = next((name for name in now.text.names() if name in called), now.contact.name)
         conf_updates.check_current(now.new_conf(), origin, now.others)
+        check_quorum(now)
         conf_updates.compare_files(progress, now.others, ring=())  # the join replaces corosync.conf, but not the keys
         if now.should_shorten_token():
             token_ms, reason = choose_token_timeout(measure_latency([here, *now.others]))

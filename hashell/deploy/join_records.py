@@ -1,50 +1,130 @@
-"""The steps of a join that keep the records about data true: a new host has no replica, and a new voter has no term."""
+"""Keeps the records about data true while hosts join, leave or are rebuilt.
+
+A new host has no replica and no CIB, but it has a vote. A node without quorum may have missed promotions, and its own
+records do not show that. No procedure may therefore give such a node quorum.
+"""
 
 from __future__ import annotations
 
+import re
 import shlex
+from collections.abc import Collection
 
 from lxml import etree
 
-from hashell.client.diagnostics import failed
+from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, last_line
+from hashell.deploy.progress_events import ProgressCallback
+from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_plan import Step
 from hashell.model.cib.version import CibVersion
-from hashell.model.replica_list import PREFIX, SET_ID, format_nodes, read_lists, split_nodes
-from hashell.model.values.scalars import is_true
+from hashell.model.query import CibQuery
+from hashell.model.replica_list import PREFIX, SET_ID, SET_PATH, format_nodes, read_lists, split_nodes
+from hashell.model.start_alone import list_replicated
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.membership.state_files import RingStorage
+
+_QUORUM = "if command -v hashell >/dev/null; then hashell corosync status quorum; else corosync-quorumtool -s; fi"
+_QUORATE = re.compile(rb"^quorate: +yes", re.MULTILINE | re.IGNORECASE)
+
+
+def has_quorum(host: Host) -> bool:
+    """Return whether a node's membership daemon reports quorum. A CIB's `have-quorum` may date from before a boot."""
+    return _QUORATE.search(host.run(_QUORUM).stdout) is not None
+
+
+def require_current_records(host: Host, cib: etree._Element) -> None:
+    """Raise HashellError if a node has replicated resources but no quorum, so that its `cib` may be outdated."""
+    query = CibQuery(cib)
+    resources = [each.get("id", "") for each in list_replicated(query)]
+    policy = (query.option("no-quorum-policy") or "stop").lower()
+    if resources and policy != "ignore" and not has_quorum(host):
+        raise failed(
+            f"{host.name} has no quorum, so it may lack the latest writes of {', '.join(resources)}, "
+            "and this change could get its replica promoted",
+            "start the other nodes, and repeat the command. If they are off and their data is lost for good, accept "
+            f"that on {host.name} first: `cluster unblock --confirm-down`. If that finds too few votes, run "
+            "`node clearstate NODE` for each lost node and `configure property no-quorum-policy=ignore`, and after "
+            f"this command `configure property no-quorum-policy={policy}`",
+            reason="no-quorum",
+        )
+
+
+def _remove_nodes(value: str, nodes: Collection[str]) -> str:
+    """Return a list of current replicas without some nodes. The first node stays first, because PAF relies on that."""
+    listed = split_nodes(value)
+    return format_nodes(set(listed) - set(nodes), *listed[:1])
+
+
+def describe_empty_list(resource: str, cause: str) -> Warned:
+    """Return the warning that a list of current replicas no longer names any node."""
+    return Warned(
+        message=f"no replica of {resource} will be promoted, because {cause}",
+        hint="once the nodes are running, choose the one with the newest data, and accept the loss of any later "
+        f"writes: `resource force-promote {resource} NODE`",
+    )
 
 
 def plan_unlisting(contact: Host, cib: etree._Element, node: str) -> list[Step]:
     """Return the step that removes a joining node from the lists of current replicas, if they name its former host."""
-    lists = {resource: split_nodes(value) for resource, value in read_lists(cib).items()}
-    changed = {resource: format_nodes(set(nodes) - {node}) for resource, nodes in lists.items() if node in nodes}
 
-    def write_lists(_progress: object) -> None:
-        for resource, value in changed.items():
+    def shorten_lists(current: etree._Element) -> dict[str, str]:
+        lists = read_lists(current).items()
+        return {resource: _remove_nodes(value, [node]) for resource, value in lists if node in split_nodes(value)}
+
+    def write_lists(progress: ProgressCallback) -> None:
+        # A failover since the planning may have removed other nodes, which must not return.
+        for resource, value in shorten_lists(fetch_cib(contact)).items():
             # -F, because an unrelated error in the configuration must not keep the node listed.
             command = ["hashell", "-F", "configure", "set", f"{SET_ID}.{PREFIX}{resource}", value]
             if (result := contact.run(shlex.join(command))).returncode:
                 message = f"cannot remove {node} from the current replicas of {resource}: {last_line(result.stderr)}"
                 raise failed(message, f"check on {contact.name}: status", reason="program-failed")
+            if not split_nodes(value):
+                progress(describe_empty_list(resource, f"only the former host of {node} had the current data"))
 
+    changed = shorten_lists(cib)
     what = f"record that {node} no longer has the current data of {', '.join(changed)}"
     return [Step(what, write_lists)] if changed else []
 
 
-def plan_first_term(here: Host, cib: etree._Element, conf: CorosyncText) -> list[Step]:
-    """Return the step that gives a joining voter the term of a quorate cluster.
+def unlist_blank_nodes(cib: etree._Element, conf: CorosyncText, blank: Collection[int]) -> dict[str, str]:
+    """Shorten the lists in a stopped cluster's newest CIB, and return the changed ones by resource.
 
-    Without a term it would abstain until it has met all nodes, and a node whose peer is down would lose quorum.
+    `blank` has the positions in the node list of the full nodes that have lost their CIB. If these could have had
+    quorum without the others, they may have run last, and no replica is known to be current.
+    """
+    votes, names = conf.count_votes(), conf.names()
+    keepers = [number for number, name in enumerate(names) if number not in blank and name not in conf.voters()]
+    may_be_outdated = bool(blank) and votes.survives_loss(votes.of, keepers)
+    nodes = {node.get("id"): node.get("uname", "") for node in cib.iterfind("configuration/nodes/node")}
+    lost = [nodes.get(conf.nodes()[number].get("nodeid"), names[number]) for number in blank]
+    changed = {}
+    for pair in cib.iterfind(f"{SET_PATH.removeprefix('/cib/')}/nvpair"):
+        value = pair.get("value", "")
+        if dropped := [node for node in split_nodes(value) if may_be_outdated or node in lost]:
+            changed[pair.get("name", "").removeprefix(PREFIX)] = shortened = _remove_nodes(value, dropped)
+            pair.set("value", shortened)
+    return changed
+
+
+def plan_first_term(here: Host, member: Host, cib: etree._Element, conf: CorosyncText) -> list[Step]:
+    """Return the step that gives a joining voter the term of `member`'s CIB, or no term unless that has quorum.
+
+    Without a term it abstains until it has met all nodes. A term from an earlier membership could be too low.
     """
     node_id = dict(zip(conf.names(), conf.nodes()))[here.name].get("nodeid", "")
+    directory = here.settings.ring_dir
 
     def store_term(_progress: object) -> None:
         try:
-            RingStorage(here.settings.ring_dir, int(node_id)).store_witness_term(CibVersion.of(cib).admin_epoch)
+            if is_current:
+                RingStorage(directory, int(node_id)).store_witness_term(CibVersion.of(cib).admin_epoch)
+            else:
+                (directory / f"witness_{node_id}").unlink(missing_ok=True)
         except OSError as error:
-            message = f"cannot write to {here.settings.ring_dir}: {error.strerror}"
+            message = f"cannot write to {directory}: {error.strerror}"
             raise failed(message, "repair that directory", reason="cannot-write") from None
 
-    return [Step("", store_term)] if node_id.isdigit() and is_true(cib.get("have-quorum")) else []
+    is_current = has_quorum(member)
+    return [Step("", store_term)] if node_id.isdigit() else []

@@ -17,6 +17,7 @@ from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.corosync.removed_nodes import detect_removal
 from hashell.deploy.corosync.token_timeout import plan_short_token_warning
 from hashell.deploy.host_setup.system import NODE_SECONDS, RELEASE_UNITS, UNIT, run_hashell_on
+from hashell.deploy.join_records import require_current_records
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.peer_cib import PeerCib, fetch_peer_cib
@@ -67,7 +68,7 @@ def remove(
 ) -> None:
     """Permanently remove the named nodes from the cluster. Raises HashellError.
 
-    `force` also removes unreachable nodes, and skips the quorum check.
+    `force` also removes unreachable nodes, and skips the check that quorum lasts.
     """
     with ExitStack() as locks:
         for host in hosts:  # the lock is on the first listed host, which changes as nodes are removed
@@ -207,6 +208,8 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
     # The host that coordinates the removal needs the CIB, which voters do not have.
     servers = [host for host in left if host.name not in voters]
     witness = fetch_peer_cib(servers)
+    if witness is not None:  # fewer expected votes could give it quorum
+        require_current_records(witness.host, witness.cib)
     manager = witness.host if witness is not None else local_or_first(servers or left) if left else None
     checks = [Step("", partial(_check_resources_can_move, running, gone, servers, witness))] if servers else []
     active = [host for host in there if _is_running_on(host)]

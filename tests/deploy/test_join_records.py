@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 import subprocess
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -12,11 +13,13 @@ from lxml import etree
 from hashell.client.host import Host
 from hashell.deploy.join_records import plan_first_term, plan_unlisting
 from hashell.model.data_records import find_holders
-from hashell.model.replica_list import DC_VERSION, build_list
+from hashell.model.replica_list import DC_VERSION, build_list, read_lists
 from hashell.settings import NodeSettings
+from hashell.shell.commands.cluster.backup import _with_current_records
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.membership.state_files import RingStorage
+from tests.deploy.archive.test_backup import Saved
 from tests.deploy.hosts import NODES
 
 CIB = f"""<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="4"><configuration><crm_config>
@@ -33,22 +36,48 @@ def test_a_joining_node_leaves_the_list(hashell, tmp_path, monkeypatch, listed, 
     cib.find("configuration/crm_config").extend(build_list("db", listed))
     path.write_bytes(etree.tostring(cib))
     monkeypatch.setenv("CIB_file", str(path))
+    planned = etree.fromstring(CIB)  # before a failover shortened the list
+    planned.find("configuration/crm_config").extend(build_list("db", "node1 node2 node3"))
 
     def run(command):
+        if command.startswith("cibadmin"):
+            return subprocess.CompletedProcess(command, 0, path.read_bytes(), b"")
         result = hashell(*shlex.split(command)[1:])
         return subprocess.CompletedProcess(command, result.code, b"", result.err.encode())
 
-    for step in plan_unlisting(SimpleNamespace(name="node1", run=run), cib, "node2"):
+    for step in plan_unlisting(SimpleNamespace(name="node1", settings=NodeSettings(), run=run), planned, "node2"):
         step.do(print)
     changed = etree.parse(path).getroot()
     assert find_holders(changed, "db") == holders and changed.xpath("//nvpair[@name='current-replicas-db']")
 
 
-@pytest.mark.parametrize(("has_quorum", "term"), [("1", 4), ("0", None)])
+@pytest.mark.parametrize(("has_quorum", "term"), [(b"Yes", 4), (b"No", None)])
 def test_a_joining_voter_takes_the_term_of_a_quorate_cluster(tmp_path, has_quorum, term):
     cib = etree.fromstring(CIB)
-    cib.set("have-quorum", has_quorum)
+    cib.set("have-quorum", "1")  # as saved before a power loss
+    member = SimpleNamespace(run=lambda command: subprocess.CompletedProcess(command, 0, b"Quorate:  " + has_quorum))
+    RingStorage(tmp_path, 3).store_witness_term(1)  # from an earlier membership
     here = Host("node3", NodeSettings(ring_dir=tmp_path))
-    for step in plan_first_term(here, cib, CorosyncText(generate_corosync_conf("office", NODES))):
+    for step in plan_first_term(here, member, cib, CorosyncText(generate_corosync_conf("office", NODES))):
         step.do(print)
     assert RingStorage(tmp_path, 3).witness_term() == term
+
+
+@pytest.mark.parametrize(("kept", "listed"), [(3, "node3 node1 node2"), (2, "node1 node2"), (1, "-")])
+def test_a_rebuild_trusts_no_list_that_reinstalled_nodes_may_have_shortened(tmp_path, kept, listed):
+    old, cib, told = Saved(tmp_path), etree.fromstring(CIB), []
+    cib.find("configuration/crm_config").extend(build_list("db", "node3 node1 node2"))
+    session = SimpleNamespace(tell=lambda *diagnostics: told.extend(diagnostics))
+
+    def store(host, document):
+        host.place(host.settings.cib_dir).mkdir(parents=True, exist_ok=True)
+        host.place(host.settings.cib_dir / "cib.xml").write_bytes(etree.tostring(document))
+
+    for host in old.hosts[:kept]:
+        store(host, cib)
+    result = _with_current_records(session, replace(old.backup, cib=cib), old.hosts).cib
+    assert read_lists(result) == {"db": listed}
+    assert any("force-promote" in each.remedy() for each in told) is (listed == "-")
+    for host in old.hosts[kept:]:  # an interrupted restore has reached only these
+        store(host, result)
+    assert read_lists(_with_current_records(session, replace(old.backup, cib=cib), old.hosts).cib) == {"db": listed}

@@ -23,7 +23,6 @@ from hashell.deploy.node_files import NodeFile, plan_files, read_files
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd.host_operations import disable_if_unconfigured, is_in_use
 from hashell.deploy.setup_plan import Plan, Step
-from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import parse, pretty
@@ -169,8 +168,8 @@ def _check_host(backup: Backup, host: Host) -> None:
         )
 
 
-def read_newest_cib(hosts: Sequence[Host], backup: Backup) -> etree._Element | None:
-    """Return the newest CIB that any of the hosts has stored for the backup's cluster, or None. Raises HashellError."""
+def read_stored_cibs(hosts: Sequence[Host], backup: Backup) -> list[etree._Element | None]:
+    """Return the CIB that each host has stored for the backup's cluster, or None. Raises HashellError."""
 
     def read(host: Host) -> etree._Element | None:
         try:
@@ -179,7 +178,7 @@ def read_newest_cib(hosts: Sequence[Host], backup: Backup) -> etree._Element | N
             return None  # a lost or damaged CIB is a reason for the restore
         return cib if CibQuery(cib).options().get("cluster-name") in (None, backup.conf.cluster) else None
 
-    return max((cib for cib in map_hosts(hosts, read) if cib is not None), key=CibVersion.of, default=None)
+    return map_hosts(hosts, read)
 
 
 def plan_rebuild(progress: ProgressCallback, backup: Backup, hosts: Sequence[Host], stopped: Sequence[Host]) -> Plan:

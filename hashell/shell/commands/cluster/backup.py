@@ -19,6 +19,7 @@ from hashell.deploy.archive.backup import Backup
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.system import enable_running
+from hashell.deploy.join_records import describe_empty_list, unlist_blank_nodes
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.selectors import changed_statements
@@ -27,6 +28,7 @@ from hashell.model.cib.revoked_tokens import read_revoked, write_revoked
 from hashell.model.cib.version import COUNTERS, CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.replica_list import split_nodes
 from hashell.model.rolling_markers import find_rolling_markers
 from hashell.operations.commit import announce_risks, commit_workspace
 from hashell.settings import NodeSettings
@@ -178,12 +180,17 @@ def _rebuild(session: Session, found: Backup, *, is_unfinished: bool) -> ExitCod
 
 def _with_current_records(session: Session, found: Backup, hosts: Sequence[Host]) -> Backup:
     """Return a backup with the data records of the hosts' newest CIB, because their disks may still have that data."""
-    newest = plans.read_newest_cib(hosts, found)
-    current = empty_cib() if newest is None else newest
+    stored = plans.read_stored_cibs(hosts, found)
+    current = max((cib for cib in stored if cib is not None), key=CibVersion.of, default=empty_cib())
     result = keep_records(current, found.cib)
     session.tell(*result.list_notes(), *check_adoptions(current, result.root), *check_data(current, result.root))
     cib = deepcopy(result.root)
     # After an interrupted restore, a host that still has an older CIB must not appear to have the newest records.
     if CibVersion.of(current) > CibVersion.of(cib):
         cib.attrib.update({name: current.get(name, "0") for name in COUNTERS})
+    blank = [n for n, host in enumerate(hosts) if stored[n] is None and host.listed_name not in found.conf.voters()]
+    if changed := unlist_blank_nodes(cib, found.conf, blank):
+        cib.set("epoch", str(CibVersion.of(cib).epoch + 1))
+    cause = f"{' '.join(hosts[number].name for number in blank)} may have run last, but has no CIB"
+    session.tell(*(describe_empty_list(name, cause) for name, value in changed.items() if not split_nodes(value)))
     return replace(found, cib=cib)

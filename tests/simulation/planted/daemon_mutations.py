@@ -6,6 +6,7 @@ from tests.simulation.planted.fault import Fault
 
 _CIB, _ATTRD, _ELECTION = "stack.cib.state_machine", "stack.attrd.state_machine", "stack.election.state_machine"
 _CRMD, _FENCER, _EXECUTOR = "stack.crmd", "stack.stonithd", "stack.lrmd.queues"
+_SYNC, _DURABILITY = "stack.cib.sync", "stack.cib.durability"
 _SUPERVISOR = "stack.supervisor.state_machine"
 
 FAULTS = (
@@ -14,10 +15,22 @@ FAULTS = (
         "failed-writes-unanswered", _CIB, "CibCore._modify", "if ours:", "if ours and not outcome.rc:", "refused_change"
     ),
     Fault(
-        "older-cib-wins", _CIB, "CibCore._ping_reply", "version > CibVersion", "version < CibVersion", "differing_copy"
+        "older-cib-wins",
+        _SYNC,
+        "Sync.handle_ping_reply",
+        "version > CibVersion",
+        "version < CibVersion",
+        "differing_copy",
     ),
-    Fault("difference-not-noticed", _CIB, "CibCore.timer", "not self.primary or self.status", "True", "differing_copy"),
-    Fault("cib-not-saved", _CIB, "CibCore._activate", "effects.append(self._write())", "pass", "blackout"),
+    Fault(
+        "difference-not-noticed",
+        _SYNC,
+        "Sync.request_digests",
+        "not self._cib.primary or self._cib.status",
+        "True",
+        "differing_copy",
+    ),
+    Fault("cib-not-saved", _DURABILITY, "Durability.record_change", "effects.append(self.write())", "pass", "blackout"),
     Fault(
         "changes-not-told",
         _CIB,
@@ -29,8 +42,8 @@ FAULTS = (
     Fault(
         "back-counts-as-fenced",
         f"{_CRMD}.fencing.requests",
-        "Fencing._covers",
-        "peer.boot.predates(since)",
+        "Fencing._ends_boot",
+        "peer.boot.predates(requested_at)",
         "True",
         "loss_before_the_answer",
     ),
@@ -205,16 +218,16 @@ FAULTS = (
     Fault(
         "fencing-repeated",
         f"{_FENCER}.redundant_requests",
-        "RedundancyTracker.outcome",
-        "return ALREADY_FENCED if in_time",
-        "return None if in_time",
+        "RedundancyTracker._is_boot_ended",
+        "return op.by_controller and op.was_absent and",
+        "return False and",
         "fencing_by_a_user",
     ),
     Fault(
         "fenced-though-back",
         f"{_FENCER}.redundant_requests",
-        "RedundancyTracker.outcome",
-        "(op.lost or op.arrival != arrival)",
+        "RedundancyTracker._has_rejoined",
+        "(op.by_controller and has_joined)",
         "False",
         "return_before_the_next_try",
     ),
@@ -237,8 +250,8 @@ FAULTS = (
     Fault(
         "late-loss-is-fenced",
         f"{_FENCER}.coordinator",
-        "covers_current_loss",
-        "and drive.life == ring.life(drive.op)",
+        "ends_current_boot",
+        "and drive.boot_key == ring.get_boot_key(drive.op)",
         "",
         "hang_before_earlier_fencing_is_reported",
     ),

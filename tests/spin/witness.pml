@@ -2,10 +2,11 @@
  *
  * Properties: every quorate partition has every acknowledged change. Some node always qualifies for the vote, and so
  * does the last node that ran alone with the voter. After a power loss of all hosts, either node qualifies if both had
- * stored the term.
+ * stored the term. Both qualify for as long as nothing has changed, whoever has left.
  *
  * As in merge.pml, the model follows one change, made by a client of node 0. Other changes may raise the term at any
- * time, and may make any copy the newest of its term. A node without power is an isolated node that has restarted.
+ * time once they have begun, and may make any copy the newest of its term. Before that, only a departure raises it.
+ * A node without power is an isolated node that has restarted.
  * docs/internals/models.md explains the WITHOUT_ switches.
  */
 
@@ -38,6 +39,8 @@ mtype change = unsent;
 byte change_term;
 
 byte memory[2], disk[2];       /* copies: 2 * term + has the change */
+byte kept[2];                  /* the copy with which a CIB manager restarts: in the run directory, or else on disk */
+bool is_changing;              /* some change has begun */
 byte base_term;                /* the term of node 0 before the increments of this membership */
 byte increments;               /* bit set: the copies for which an increment is in flight */
 byte members = NODES | VOTER;  /* bit set: the connected CIB managers and the voter; any other host is isolated */
@@ -51,6 +54,7 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 
 #define TERM(n) (memory[n] / 2)
 #define DISK_TERM(n) (disk[n] / 2)
+#define KEPT_TERM(n) (kept[n] / 2)
 #define HAS_CHANGE(n) (memory[n] % 2)
 #define IS_STORED(n) (disk[n] == memory[n])
 #define IS_MEMBER(n) ((members >> n) & 1)
@@ -60,20 +64,30 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 
 /* The term that a node reports to the voter. */
 #ifdef WITHOUT_NODE_FIRST
-#define REPORTED TERM(self)
+#define REPORTED KEPT_TERM(self)
 #else
 #define REPORTED DISK_TERM(self)
+#endif
+
+/* The term that the voter takes from that report. It stays one behind an increment that only marks a departure. */
+#ifdef WITHOUT_IDLE_TERM
+#define FOLLOWED REPORTED
+#else
+#define FOLLOWED (is_changing || REPORTED == 0 || (HAS_BOTH_NODES && DISK_TERM(PEER(self)) >= REPORTED) -> \
+                  REPORTED : REPORTED - 1)
 #endif
 
 /* The vote. */
 #if defined(WITHOUT_TERM_CHECK)
 #define QUALIFIES(n) true
-#elif defined(WITHOUT_STORED_VOTE)
+#elif defined(WITHOUT_KEPT_VOTE)
 #define QUALIFIES(n) (TERM(n) >= voter_term)
 #elif defined(WITHOUT_PENDING_TERM)
-#define QUALIFIES(n) (DISK_TERM(n) >= voter_disk)
-#else
+#define QUALIFIES(n) (KEPT_TERM(n) >= voter_disk)
+#elif defined(WITHOUT_RUNNING_COPY)
 #define QUALIFIES(n) (DISK_TERM(n) >= voter_term)
+#else
+#define QUALIFIES(n) (KEPT_TERM(n) >= voter_term)
 #endif
 #define MAY_VOTE (HAS_VOTER && !is_blank && ((IS_MEMBER(0) && QUALIFIES(0)) || (IS_MEMBER(1) && QUALIFIES(1))))
 
@@ -96,7 +110,8 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 #define VOTER_SUPPORTS(n) (IS_QUORATE && IS_MEMBER(n) && IS_STORED(n) && HAS_VOTER && !is_blank && \
                            VOTER_HAS_TERM(n) && IS_UNRIVALLED(n))
 
-#define INCREMENT(n) ((TERM(n) < MAX_TERM && (BOTH_STORE || VOTER_SUPPORTS(n))) << memory[n])
+#define WANTS_TERM(n) (TERM(n) < MAX_TERM && (is_changing || !HAS_BOTH_NODES))
+#define INCREMENT(n) ((WANTS_TERM(n) && (BOTH_STORE || VOTER_SUPPORTS(n))) << memory[n])
 #define REACHABLE_COPIES(n) (IS_MEMBER(n) * (255 << (2 * TERM(n))))
 #define HAS_LEAD (TERM(0) >= base_term + LEAD)
 
@@ -114,6 +129,7 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 /* Whether a quorate partition can end up with this node's copy. */
 #define CAN_WIN(n) (HAS_BOTH_NODES -> TERM(n) >= TERM(PEER(n)) : has_vote && IS_MEMBER(n))
 #define CAN_START(n) (DISK_TERM(n) >= voter_term)
+#define IS_CURRENT(n) (KEPT_TERM(n) >= voter_term)
 
 /* Whether either node must be able to start after a power loss. A shared CIB in memory is not enough. */
 #ifdef WITHOUT_EQUAL_DISKS
@@ -154,7 +170,24 @@ inline acknowledge() {
 
 active [2] proctype cib_manager() {
     do
-    :: d_step { !IS_STORED(self) -> disk[self] = memory[self]; react(); printf("node %d stores\n", self) }
+    :: d_step {
+        !IS_STORED(self) ->
+        disk[self] = memory[self]; kept[self] = memory[self];
+        react();
+        printf("node %d stores\n", self)
+    }
+    :: d_step {
+        kept[self] != memory[self] ->
+        kept[self] = memory[self];
+        react();
+        printf("node %d saves its copy in the run directory\n", self)
+    }
+    :: d_step {
+        !IS_WAITING(self) && !IS_MEMBER(self) && !has_silent_node && kept[self] != disk[self] ->
+        memory[self] = disk[self]; kept[self] = disk[self];
+        survivor = (survivor == self -> NOBODY : survivor);
+        printf("node %d reboots without having stored its copy\n", self)
+    }
     :: d_step {
         IS_MEMBER(self) && ((increments >> memory[self]) & 1) ->
         memory[self] = memory[self] + 2;
@@ -169,24 +202,24 @@ active [2] proctype cib_manager() {
         printf("node %d copies its peer\n", self)
     }
     :: d_step {  /* The Totem membership, and thus the vote, outlives a CIB manager. */
-        !IS_WAITING(self) && !IS_STORED(self) ->
-        memory[self] = disk[self];
+        !IS_WAITING(self) && memory[self] != kept[self] ->
+        memory[self] = kept[self];
         if
         :: IS_MEMBER(self) -> regroup()
         :: else
         fi;
-        printf("the CIB manager of node %d restarts from its disk\n", self)
+        printf("the CIB manager of node %d restarts\n", self)
     }
     :: d_step {
-        IS_MEMBER(self) && HAS_VOTER && (REPORTED != voter_term || ((unmet >> self) & 1)) ->
+        IS_MEMBER(self) && HAS_VOTER && (FOLLOWED != voter_term || ((unmet >> self) & 1)) ->
 #ifdef WITHOUT_HIGHEST_TERM
-        voter_term = (is_blank || REPORTED > voter_term -> REPORTED : voter_term);
+        voter_term = (is_blank || FOLLOWED > voter_term -> FOLLOWED : voter_term);
 #else
-        voter_term = (REPORTED > voter_term -> REPORTED : voter_term);
+        voter_term = (FOLLOWED > voter_term -> FOLLOWED : voter_term);
 #endif
         unmet = unmet & ~(1 << self);
         react();
-        printf("the voter learns term %d from node %d\n", REPORTED, self)
+        printf("the voter learns term %d from node %d\n", FOLLOWED, self)
     }
     :: d_step { install_membership((1 << self) | VOTER, false); printf("membership of node %d and the voter\n", self) }
     :: d_step {
@@ -211,7 +244,7 @@ active proctype voter() {
     }
     :: d_step {
         !HAS_VOTER ->
-        voter_term = 0; voter_disk = 0; survivor = NOBODY;
+        voter_term = 0; voter_disk = 0; survivor = NOBODY; is_changing = true;  /* it takes the highest term */
 #ifndef WITHOUT_ABSTENTION
         is_blank = true; unmet = NODES;
 #endif
@@ -225,10 +258,12 @@ active proctype network() {
     :: d_step { install_membership(NODES | VOTER, false); printf("membership of all hosts\n") }
     :: d_step { install_membership(NODES, false); printf("membership of both nodes\n") }
     :: d_step { install_membership(0, false); printf("all hosts are isolated\n") }
+    :: d_step { !is_changing -> is_changing = true; react(); printf("other changes begin\n") }
     :: d_step {
         members == (NODES | VOTER) && ARE_LEVEL && change != held ->
         printf("all hosts lose power\n");
-        memory[0] = disk[0]; memory[1] = disk[1]; voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
+        memory[0] = disk[0]; memory[1] = disk[1]; kept[0] = disk[0]; kept[1] = disk[1];
+        voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
         install_membership(0, false);
         assert(CAN_START(0) && CAN_START(1))
     }
@@ -237,7 +272,7 @@ active proctype network() {
 
 active proctype commit() {
     atomic {
-        change = held;
+        change = held; is_changing = true;
         change_term = TERM(0);
         memory[0]++;
         if
@@ -265,7 +300,9 @@ active proctype observer() {
     :: d_step {  /* Spin interleaves this with every state. */
         assert(change != acknowledged || ((HAS_CHANGE(0) || !CAN_WIN(0)) && (HAS_CHANGE(1) || !CAN_WIN(1))));
         assert(CAN_START(0) || CAN_START(1));
-        assert(survivor == NOBODY || CAN_START(survivor))
+        assert(survivor == NOBODY || IS_CURRENT(survivor));
+        assert(is_changing || (CAN_START(0) && CAN_START(1)));
+        assert(has_vote || !HAS_VOTER || is_blank || !IS_MEMBER(0) || !IS_CURRENT(0) || HAS_BOTH_NODES)
     }
     od
 }

@@ -18,6 +18,7 @@ from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.cpg.messages import Mcast
 from hashell.stack.membership.cpg.state_machine import Cpg
 from hashell.stack.membership.effects import Refused, SyncState
+from hashell.stack.membership.node_search import NodeSearch
 from hashell.stack.membership.quorum.service import Quorum
 from hashell.stack.membership.survivor import TIMER_PREFIX as _TIMER_SURVIVOR
 from hashell.stack.membership.survivor import Survivor, find_pair
@@ -125,6 +126,7 @@ class RingNode:
         self.cpg = Cpg(self.node_id, self._out, self._mcast)
         self.quorum = Quorum(self._out, config.votes is not None)
         self.witness = witness.Witness(self.node_id, self._out, self._mcast, self.cmap)
+        self._search = NodeSearch(self.witness, self.totem, self._out)
         self.votes: VoteQuorum | None = None
         if config.votes:
             self.votes = VoteQuorum(config.votes, self._out, self._mcast, self._set_quorate, self.witness)
@@ -156,8 +158,7 @@ class RingNode:
     def packet(self, data: bytes, source: object, now: float) -> list[Effect]:
         """Process one datagram. A malformed one raises totem.packets.PacketError and changes nothing."""
         self._now = now
-        survivor = self.survivor
-        if not (survivor.may_bind or survivor.is_peer_calling) or survivor.admit(read_sender(data)):
+        if self._admit(data, now):
             self.totem.packet(data, now)
         return self._take()
 
@@ -361,6 +362,13 @@ class RingNode:
             self._report_new_ring()
 
     # -------------------------------------------------------------- internals
+
+    def _admit(self, data: bytes, now: float) -> bool:
+        """Return whether Totem may process a datagram."""
+        if self.witness.is_voter and not self._search.admit(read_sender(data), now, is_quorate=self.quorate):
+            return False
+        survivor = self.survivor
+        return not (survivor.may_bind or survivor.is_peer_calling) or survivor.admit(read_sender(data))
 
     def _set_quorate(self, is_quorate: bool) -> None:
         self.survivor.handle_quorum(is_quorate)

@@ -1,7 +1,7 @@
 """Makes the voter a witness for the CIB's term, so that an outdated node gains no quorum with its vote. No I/O.
 
-Every member announces a term: a node the one on its disk, and the voter the highest that it has heard of. All members
-receive the announcements in the same order, and so agree whether the vote counts. See docs/internals/commits.md.
+Every member announces a term: a node the one on its disk, and the voter the one that it requires. All members receive
+the announcements in the same order, and so agree whether the vote counts. See docs/internals/commits.md.
 
 An announcement is a CPG message to a group without members, which older releases drop silently.
 """
@@ -32,6 +32,8 @@ class Announcement(NamedTuple):
     term: int | None = ANY_TERM
     stored_term: int | None = None
     error: str = ""
+    kept_term: int | None = None  #: see `ReportTerm`; None in release 1.5
+    is_changing: bool = True  #: see `ReportTerm`; release 1.5 needs the voter to require each of its terms
 
     @classmethod
     def decode(cls, data: bytes) -> Announcement | None:
@@ -41,10 +43,15 @@ class Announcement(NamedTuple):
         except (ValueError, RecursionError):
             return None
         match fields:
-            case [int(serial), int() | None as term, int() | None as stored_term, str(error), *_]:
-                if all(each is None or ANY_TERM <= each <= MAX_TERM for each in (term, stored_term)):
-                    return cls(serial, term, stored_term, error[:_MAX_ERROR])
-        return None
+            case [int(serial), int() | None as term, int() | None as stored_term, str(error), *rest]:
+                found = cls(serial, term, stored_term, error[:_MAX_ERROR])
+            case _:
+                return None
+        match rest:
+            case [int() | None as kept_term, bool(is_changing), *_]:
+                found = found._replace(kept_term=kept_term, is_changing=is_changing)
+        terms = (found.term, found.stored_term, found.kept_term)
+        return found if all(each is None or ANY_TERM <= each <= MAX_TERM for each in terms) else None
 
 
 class Witness:
@@ -60,11 +67,21 @@ class Witness:
         self._voter = 0
         self.nodes: tuple[int, ...] = ()  #: the configured nodes other than the voter
         self._members: tuple[int, ...] = ()
+        self._refused: frozenset[int] = frozenset()  # by the last decision
         self._ring = 0
         self._is_synchronizing = True
         self._own = Announcement(term=None)
         self._heard: dict[int, Announcement] = {}
         self._writing: StoreWitnessTerm | None = None
+
+    @property
+    def is_voter(self) -> bool:
+        return self._node_id == self._voter
+
+    @property
+    def refused_nodes(self) -> frozenset[int]:
+        """On a voter that abstains but may vote with an absent node, the member nodes. A new voter needs all nodes."""
+        return self._refused if self.is_voter and self._own.term is not None else frozenset()
 
     # ----------------------------------------------------------------- inputs
 
@@ -78,13 +95,13 @@ class Witness:
 
     def load(self, term: int | None) -> None:
         """Take the term from the voter's disk, or None if it has none."""
-        if self._node_id == self._voter:
+        if self.is_voter:
             self._own = Announcement(term=term, stored_term=term)
 
-    def report(self, term: int) -> None:
-        """Take the term that the local CIB manager has stored."""
-        if self._node_id != self._voter:
-            self._change(self._own._replace(term=term))
+    def report(self, term: int, kept_term: int | None = None, *, is_changing: bool = True) -> None:
+        """Take the local CIB manager's `ReportTerm`."""
+        if not self.is_voter:
+            self._change(self._own._replace(term=term, kept_term=kept_term, is_changing=is_changing))
             self._publish()
 
     def begin_membership(self, members: tuple[int, ...], ring: int) -> None:
@@ -140,9 +157,18 @@ class Witness:
     def _get_announcement(self, member: int) -> Announcement:
         return self._heard.get(member, Announcement())
 
+    def _list_announcements(self) -> list[Announcement]:
+        """Return the announcements of the members that are full nodes."""
+        return [self._get_announcement(node) for node in self.nodes if node in self._members]
+
     def _list_terms(self) -> list[int | None]:
-        """Return the terms of the members that are full nodes."""
-        return [self._get_announcement(node).term for node in self.nodes if node in self._members]
+        return [each.term for each in self._list_announcements()]
+
+    def _list_qualifying_terms(self) -> list[int]:
+        """Return the terms that count for the vote. Release 1.5 counts only stored ones, and all must agree."""
+        reported = [each for each in self._list_announcements() if each.term is not None]
+        kept = [each.kept_term for each in reported if each.kept_term is not None]
+        return kept if len(kept) == len(reported) else [each.term for each in reported if each.term is not None]
 
     def _change(self, own: Announcement) -> None:
         if own != self._own:
@@ -167,24 +193,35 @@ class Witness:
     def _decide(self) -> None:
         terms = self._list_terms()
         known = [term for term in terms if term is not None]
-        if self._node_id == self._voter and known:
+        if self.is_voter and known:
             self._follow(known)
         required = self._get_announcement(self._voter).term
         is_waived = required == ANY_TERM or ANY_TERM in known
-        is_current = required is not None and any(term >= required for term in known)
+        is_current = required is not None and any(term >= required for term in self._list_qualifying_terms())
         needs_vote = 0 < 2 * len(terms) <= len(self.nodes)
         self.abstainer = self._voter if needs_vote and not (is_waived or is_current) else 0
+        self._refused = frozenset(self.nodes).intersection(self._members if self.abstainer else ())
         self._publish()
 
     def _follow(self, known: list[int]) -> None:
-        """Update the voter's term from those of the members."""
-        own = self._own.term
+        """Update the voter's term from those on the members' disks.
+
+        Unless a change needs it, the last increment may only mark a departure, and must not exclude the absent node.
+        The term before it was stored by a majority, so a voter that has lost that term takes it again.
+        """
+        own, highest = self._own.term, max(known)
+        is_changing = any(each.is_changing for each in self._list_announcements() if each.term is not None)
+        least = highest if is_changing else highest - 1
+        has_all_nodes = len(known) == len(self.nodes)
         if ANY_TERM in known:
             self._set_term(ANY_TERM)
-        elif len(known) == len(self.nodes):  # This may lower it, as after a restore: no node is any newer.
-            self._set_term(max(known))
-        elif own is not None and own != ANY_TERM:
-            self._set_term(max(own, *known))
+        elif own is None or own == ANY_TERM:
+            if has_all_nodes:
+                self._set_term(highest)
+        elif has_all_nodes:  # This may lower it, as after a restore: no node is any newer.
+            self._set_term(min(highest, max(own, least, min(known))))
+        else:
+            self._set_term(max(own, least))
 
     def _publish(self) -> None:
         if not self._voter:

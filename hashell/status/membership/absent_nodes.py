@@ -134,6 +134,6 @@ class Membership:
         names = " ".join(each.node for each in self.absent) or "the quorum device"
         if (abstention := self.abstention) is not None:
             is_new = abstention.required_term is None
-            cause = "has not met all nodes yet" if is_new else f"knows that {names} has run without this node"
+            cause = "has not met all nodes yet" if is_new else "requires a newer CIB than this node has"
             return f"this partition has no quorum: the voter {abstention.voter} {cause}, and waits for {names} to join"
         return f"this partition has no quorum: wait_for_all blocks all resources until {names} has joined"

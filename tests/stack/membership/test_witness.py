@@ -47,9 +47,9 @@ class Trio:
             self.net.node(node).witness.load(self.stored)
         self.report(terms)
 
-    def report(self, terms):
+    def report(self, terms, kept=None, is_changing=True):
         for node, term in terms.items():
-            self.call(node, lambda ring, term=term: ring.witness.report(term))
+            self.call(node, lambda ring, term=term: ring.witness.report(term, kept or term, is_changing=is_changing))
         self.settle()
 
     def crash(self, *nodes):
@@ -93,6 +93,79 @@ def test_either_node_starts_after_a_power_loss_of_all_hosts(trio, node):
     trio.crash(1, 2, VOTER)
     trio.start({node: 4})
     assert trio.net.node(node).quorate
+
+
+def test_an_increment_that_only_marks_a_departure_excludes_no_node(trio):
+    trio.crash(2)
+    trio.report({1: 5}, is_changing=False)
+    trio.net.start(2)
+    trio.report({2: 4}, is_changing=False)
+    trio.crash(1)
+    assert trio.net.node(2).quorate and trio.stored == 4
+
+
+def test_the_voter_takes_that_increment_once_all_nodes_have_stored_it(trio):
+    trio.report({1: 5, 2: 5}, is_changing=False)
+    assert trio.stored == 5
+
+
+def test_a_term_that_is_not_on_disk_counts_until_the_node_restarts(trio):
+    trio.report({1: 6})
+    trio.report({2: 4}, kept=6)
+    trio.crash(1)
+    assert trio.net.node(2).quorate
+    trio.crash(2)
+    trio.start({2: 4})
+    assert not trio.net.node(2).quorate
+
+
+def test_the_voter_never_requires_a_term_that_no_disk_has(trio):
+    trio.report({1: 4, 2: 4}, kept=6)
+    assert trio.stored == 4
+
+
+def test_the_current_node_corrects_a_voter_that_was_restored_from_a_snapshot(trio):
+    trio.crash(1, 2, VOTER)
+    trio.net.start(1)
+    trio.report({1: 6}, is_changing=False)
+    trio.start({})
+    trio.crash(1)
+    trio.start({2: 4})
+    assert not trio.net.node(2).quorate
+
+
+def start_beside_outdated_node(trio, term_of_node_1):
+    """Let the voter meet node 2 first, which cannot reach node 1."""
+    trio.report({1: 6})
+    trio.crash(1, 2, VOTER)
+    trio.start({2: 4})
+    trio.net.deaf[1, 2] = trio.net.deaf[2, 1] = None
+    trio.net.start(1)
+    trio.call(1, lambda ring: ring.witness.report(term_of_node_1, term_of_node_1, is_changing=False))
+
+
+def test_an_abstaining_voter_goes_to_the_current_node_and_stays_there(trio):
+    start_beside_outdated_node(trio, 6)
+    assert trio.net.run_until(lambda: trio.net.node(1).quorate, 10.0)
+    trio.verdicts.clear()
+    trio.net.run(40.0)
+    assert {is_quorate for node, is_quorate in trio.verdicts if node == 1} <= {True}
+
+
+@pytest.mark.parametrize("seconds", [3.0, 3.5, 4.0, 10.0, 60.0])
+def test_a_voter_that_finds_no_current_node_does_not_delay_the_merge(trio, seconds):
+    start_beside_outdated_node(trio, 4)
+    trio.net.run(seconds)
+    trio.net.heal()
+    assert trio.net.run_until(lambda: converged(trio.net) and trio.net.node(1).quorate, 12.0)
+
+
+def test_an_abstaining_voter_stays_while_it_hears_no_other_node(trio):
+    trio.report({1: 6})
+    trio.crash(1)
+    ring = trio.net.node(2).ring
+    trio.net.run(20.0)
+    assert trio.net.node(2).ring == ring and trio.read_state(2).is_abstaining
 
 
 def test_a_node_has_no_vote_until_its_cib_manager_has_reported(trio):
@@ -143,6 +216,10 @@ def test_a_voter_of_an_older_release_votes_with_any_node():
     trio = Trio(older=(VOTER,))
     trio.start({1: 0})
     assert trio.net.node(1).quorate and trio.read_state(1).required_term is None
+
+
+def test_an_announcement_of_release_1_5_makes_the_voter_require_its_term():
+    assert Announcement.decode(b'[1, 5, null, ""]') == Announcement(1, 5, None, "", kept_term=None, is_changing=True)
 
 
 def test_a_failed_write_is_reported_and_repeated(trio):

@@ -50,7 +50,8 @@ def _check(session: Session) -> ExitCode:
         session.out("this partition will not start alone, but lacks only a voter or a quorum device, which has no data")
         return ExitCode.ERROR
     if plan.abstention is not None and plan.abstention.required_term is not None:
-        session.out(f"this partition will not start alone, because {' '.join(plan.nodes)} has run without it")
+        names = " ".join(plan.nodes)
+        session.out(f"this partition will not start alone, because {names} has a newer CIB and may hold newer data")
         return ExitCode.ERROR
     if view is None:
         session.out(f"this partition will not start alone, and {' '.join(plan.nodes)} may hold newer data")

@@ -7,7 +7,7 @@ from typing import Any
 from hashell.model.silent_nodes import OFF_KEY, WATCHED_KEY
 from hashell.model.survivor_record import REPORT_KEY, PeerReport
 from hashell.model.values.scalars import integer
-from hashell.model.witness import ANY_TERM, CAUGHT_UP_KEY, TERM_KEY
+from hashell.model.witness import ANY_TERM, CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.ipc.callers import Callers
@@ -107,10 +107,7 @@ class CmapService(Service):
                 raise Refused(CsError.INVALID_PARAM) from None
             self.host.perform(node.call(lambda: node.survivor.handle_report(report, self.host.now())))
         elif name == TERM_KEY:
-            term = store.get(name).python()
-            if not isinstance(term, int) or not ANY_TERM <= term <= MAX_TERM:
-                raise Refused(CsError.INVALID_PARAM)
-            self.host.perform(node.call(lambda: node.witness.report(term)))
+            self._report_term()
         elif name == CAUGHT_UP_KEY and (votes := node.votes):
             self.host.perform(node.call(lambda: votes.report_cib(has_caught_up=bool(store.number_of(name)))))
         elif name == WATCHED_KEY:
@@ -120,6 +117,16 @@ class CmapService(Service):
             self.host.perform(node.call(lambda: node.silence_watch.handle_power_off(numbers, now)))
         elif name == "totem.config_version":
             self.host.perform(node.call(lambda: store.new_version(store.number_of(name))))
+
+    def _report_term(self) -> None:
+        node, store = self.node, self.node.cmap
+        term = store.get(TERM_KEY).python()
+        if not isinstance(term, int):
+            raise Refused(CsError.INVALID_PARAM)
+        kept_term, is_changing = store.number_of(KEPT_TERM_KEY, term), bool(store.number_of(CHANGING_KEY, 1))
+        if not all(ANY_TERM <= each <= MAX_TERM for each in (term, kept_term)):
+            raise Refused(CsError.INVALID_PARAM)
+        self.host.perform(node.call(lambda: node.witness.report(term, kept_term, is_changing=is_changing)))
 
     def _read_numbers(self, name: str) -> list[int]:
         """Return the numbers in a key's text, which are separated by spaces."""

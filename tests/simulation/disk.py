@@ -16,6 +16,7 @@ class Disk:
     document: etree._Element | None = None
     is_provisional: bool = False
     has_changed_tickets: bool = False
+    unwritten: etree._Element | None = None  #: in the run directory, which only a restarted CIB manager reads
     witness_term: int | None = None  #: on a voter
     discarded: list[etree._Element] = field(default_factory=list)
     seconds: float = _USUAL_SECONDS  #: duration of one write

@@ -15,6 +15,7 @@ from lxml import etree
 from hashell.model.cib.document import Rc
 from hashell.model.witness import WitnessState
 from hashell.stack.cib import admin_epoch, commit_waits, patchset_checks, receipts
+from hashell.stack.cib.term_reports import TermReports, may_write_alone
 from hashell.stack.cib.write_quorum import Partition, Verdict, WriteQuorum
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
@@ -66,6 +67,7 @@ class Commits:
         self, node: str, release: Callable[[HeldChange], list[Effect]], get_cib: Callable[[], etree._Element]
     ) -> None:
         self.partition = Partition()
+        self.term_reports = TermReports(get_cib())
         self._node, self._release, self._get_cib = node, release, get_cib
         self._polls: dict[str, _Poll] = {}
         self._run = ""  #: distinguishes this process's labels from those of its predecessor
@@ -103,6 +105,9 @@ class Commits:
 
     def set_witness(self, state: WitnessState | None, current_term: int) -> list[Effect]:
         """Record the voter's state. Its receipt for a term is part of that."""
+        return self.term_reports.handle_witness(state) + self._follow_witness(state, current_term)
+
+    def _follow_witness(self, state: WitnessState | None, current_term: int) -> list[Effect]:
         partition = self.partition
         before, partition.witness = partition.witness, state
         if state == before:
@@ -120,7 +125,7 @@ class Commits:
         self._polls = {label: poll for label, poll in self._polls.items() if poll.change is not None}
         return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS), *self._repeat_all()]
 
-    def settle(self) -> None:
+    def settle(self) -> list[Effect]:
         """Record that the cluster membership has been unchanged long enough to count as stable.
 
         The CIB manager takes this into account when it decides whether enough nodes have stored a change to commit it.
@@ -131,6 +136,11 @@ class Commits:
             partition.ran_alone = True
         if partition.is_complete:
             self._is_term_due = False
+        if not (partition.is_quorate and partition.needs_witness):
+            return self._end_changes()
+        # Also without a departure: this node may have started alone, and its peer may be one idle increment ahead.
+        self._is_term_due = True
+        return self.record_change() if may_write_alone(self._get_cib(), partition.members) else []
 
     def outrank_departed(self, cib: etree._Element) -> list[Effect]:
         """Start an increment of `admin_epoch` if one is due because a node has left the cluster.
@@ -151,7 +161,23 @@ class Commits:
 
     def hold(self, change: HeldChange) -> list[Effect]:
         """Withhold a client's reply while the cluster members are asked to confirm that they stored its CIB change."""
-        return self._ask(_Poll(change))
+        return self._set_changing(is_changing=True) + self._ask(_Poll(change))
+
+    def record_change(self) -> list[Effect]:
+        """Have the voter exclude the nodes that miss a change, even if no client waits for its commit."""
+        partition = self.partition
+        if partition.has_majority or partition.is_changing:
+            return []
+        self._is_term_due |= partition.needs_witness
+        return self._set_changing(is_changing=True)
+
+    def _end_changes(self) -> list[Effect]:
+        is_waiting = any(poll.change is not None for poll in self._polls.values())
+        return self._set_changing(is_changing=False) if self.partition.has_majority and not is_waiting else []
+
+    def _set_changing(self, *, is_changing: bool) -> list[Effect]:
+        self.partition.is_changing = is_changing
+        return self.term_reports.handle_changing(is_changing=is_changing)
 
     @property
     def holds_revocation(self) -> bool:
@@ -277,7 +303,7 @@ class Commits:
             change.reply.set("cib_rc", str(int(rc)))
         if caveat:
             change.reply.set(messages.CAVEAT, caveat)
-        return self._release(change)
+        return self._release(change) + self._end_changes()
 
     def _describe_missing(self, poll: _Poll) -> str:
         own = poll.answers.get(self._node)

@@ -16,7 +16,7 @@ from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import compact
-from hashell.model.witness import CAUGHT_UP_KEY, TERM_KEY, WITNESS_KEY, WitnessState
+from hashell.model.witness import CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
@@ -57,7 +57,9 @@ class CibDaemon(Daemon[CibCore]):
         self._loaded = storage.load(HIGHEST_SCHEMA if settings.embedded else schema_of_tools(_SCHEMAS))
         snapshot = Snapshot(settings.cib_snapshot)
         self._unwritten = snapshot.load() if settings.resumes else None
-        self._writer = DiskWriter(storage, on_result=self._disk_written, snapshot=snapshot)
+        self._writer = DiskWriter(
+            storage, on_result=self._disk_written, snapshot=snapshot, on_snapshot=self._snapshot_saved
+        )
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
@@ -68,7 +70,7 @@ class CibDaemon(Daemon[CibCore]):
             NotifyClients: self._notify,
             WriteDisk: self._write,
             ReportCaughtUp: lambda _effect: self._witness.set(CAUGHT_UP_KEY, 1),
-            ReportTerm: lambda effect: self._witness.set(TERM_KEY, effect.term),
+            ReportTerm: self._report_term,
             KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
         }
 
@@ -189,6 +191,14 @@ class CibDaemon(Daemon[CibCore]):
 
     def _disk_written(self, serial: int, error: str) -> None:
         self.deliver(lambda core: core.disk_written(serial, error))
+
+    def _snapshot_saved(self, term: int | None) -> None:
+        self.deliver(lambda core: core.snapshot_saved(term))
+
+    def _report_term(self, effect: ReportTerm) -> None:
+        self._witness.set(KEPT_TERM_KEY, effect.kept_term)
+        self._witness.set(CHANGING_KEY, int(effect.is_changing))
+        self._witness.set(TERM_KEY, effect.term)
 
     def _notify(self, effect: NotifyClients) -> None:
         text = compact(effect.element)

@@ -24,7 +24,7 @@ RETRY_SECONDS = 5.0
 #: Seconds after which an unfinished write is reported as stalled.
 STALL_SECONDS = 10
 #: Seconds after which an unwritten CIB is saved in the snapshot. Peers rely on this node's memory after 2 s.
-_SNAPSHOT_SECONDS = 0.5
+SNAPSHOT_SECONDS = 0.5
 _SEVERITY = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
 _LISTING_SECONDS = 0.5
 
@@ -36,6 +36,7 @@ class DiskWriter:
 
     A failed write, for example to a full disk, is retried every `retry` seconds without waiting for another change.
     `on_result(serial, error)` is called after each attempt. While the disk is behind, `snapshot` holds the newest CIB.
+    `on_snapshot(term)` gets the term of that CIB, or None once the snapshot is gone.
     """
 
     def __init__(
@@ -44,7 +45,9 @@ class DiskWriter:
         retry: float = RETRY_SECONDS,
         on_result: Callable[[int, str], None] = lambda serial, error: None,
         snapshot: Snapshot | None = None,
+        on_snapshot: Callable[[int | None], None] = lambda term: None,
     ) -> None:
+        self._on_snapshot = on_snapshot
         self._snapshot = snapshot
         self._snapshot_timer: asyncio.TimerHandle | None = None
         self._unwritten: etree._Element | None = None
@@ -102,7 +105,7 @@ class DiskWriter:
         self._markers = {"is_provisional": is_provisional, "has_changed_tickets": has_changed_tickets}
         self._wake.set()
         if self._snapshot_timer is None:
-            self._snapshot_timer = asyncio.get_running_loop().call_later(_SNAPSHOT_SECONDS, self._update_snapshot)
+            self._snapshot_timer = asyncio.get_running_loop().call_later(SNAPSHOT_SECONDS, self._update_snapshot)
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._work())
             self._task.add_done_callback(report_task_failure)
@@ -118,6 +121,8 @@ class DiskWriter:
             self._snapshot.delete()
         else:
             self._snapshot.save(self._unwritten, **self._markers)
+        if self._unwritten is not None:
+            self._on_snapshot(CibVersion.of(self._unwritten).admin_epoch if self._snapshot.exists else None)
 
     async def _work(self) -> None:
         while self._waiting is not None:
@@ -134,6 +139,8 @@ class DiskWriter:
                 if self._unwritten is None or (self._snapshot and self._snapshot.exists):
                     self._update_snapshot()  # It must never be older than the disk.
             self._on_result(serial, error)
+            if self._unwritten is None:  # only now, or the node would lack its term for a moment
+                self._on_snapshot(None)
             if self._log_result(notes, CibVersion.of(document)) or self._finishing:
                 continue
             if self._waiting is None:

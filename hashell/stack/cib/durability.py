@@ -16,7 +16,6 @@ from hashell.stack.cib.commits import Commits, HeldChange
 from hashell.stack.cib.effects import KeepDiscarded, WriteDisk
 from hashell.stack.cib.local_cib import LocalCib
 from hashell.stack.cib.restarts import Restart
-from hashell.stack.cib.term_reports import TermReports
 from hashell.stack.effects import Effect, LogLine, SendPeer
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
@@ -42,7 +41,7 @@ class Durability:
         self.user_admin_epoch = 0
         self._cib = cib
         self._clients = clients
-        self._term_reports = TermReports(cib.document)
+        self._term_reports = self.commits.term_reports
         self._is_provisional = is_provisional
         self._adoption_digests: dict[str, str | None] | None = None  #: by member, while that ping is unanswered
 
@@ -62,7 +61,7 @@ class Durability:
     def handle_witness(self, state: WitnessState | None) -> list[Effect]:
         """Record which term the voter has stored. The state is None in a cluster without a voter."""
         current_term = CibVersion.of(self._cib.document).admin_epoch
-        return self._term_reports.handle_witness(state) + self.commits.set_witness(state, current_term)
+        return self.commits.set_witness(state, current_term)
 
     def finish_write(self, serial: int, error: str) -> list[Effect]:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
@@ -85,6 +84,9 @@ class Durability:
         writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
         if writes or before[:2] != after[:2] or markers != (self._is_provisional, self.has_changed_tickets):
             effects.append(self.write())
+        is_edit = (outcome.config_changed or before[:2] != after[:2]) and not admin_epoch.is_increment(element)
+        if is_edit and not (request.is_update and request.is_full_replace):
+            effects += self.commits.record_change() + self.outrank_departed()
         return effects
 
     def may_lead_alone(self) -> bool:

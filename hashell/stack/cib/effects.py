@@ -39,9 +39,11 @@ class KeepDiscarded(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReportTerm(Effect):
-    """A request to pass the term on this node's disk to the membership daemon. It supersedes earlier requests."""
+    """A request to pass this node's term to the membership daemon. It supersedes earlier requests."""
 
-    term: int
+    term: int  #: on disk
+    kept_term: int  #: of the CIB with which a restarted CIB manager would continue, which the disk may lack
+    is_changing: bool  #: the voter must require `term`, because it may mark more than a departure
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,6 +21,7 @@ Input methods, all returning effects in the order in which they are to be carrie
     quorum(reachable, configured, is_quorate=...)   the quorum service's view
     witness(state)                          the voter's view
     disk_written(serial, error)             a WriteDisk has ended
+    snapshot_saved(term)                    the unwritten CIB in the run directory has changed
     timer(name, now)                        a timer has expired
     shutdown(now)                           stop gracefully; ends with Exit
 
@@ -490,11 +491,15 @@ class CibCore:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
         return self._durability.finish_write(serial, error)
 
+    def snapshot_saved(self, term: int | None) -> list[Effect]:
+        """Record the term of the unwritten CIB in the run directory, or None if there is none."""
+        return self._durability.commits.term_reports.handle_snapshot(term)
+
     def restore_unwritten(self, document: etree._Element) -> list[Effect]:
         """Start with a CIB that an earlier process had not yet stored, in place of the one from the disk."""
         self.document, self._cib.status = document, 0
         self._durability.restart = Restart(CibVersion.of(document))
-        return [self._durability.write()]
+        return [self._durability.write(), *self.snapshot_saved(CibVersion.of(document).admin_epoch)]
 
     # -- timers ----------------------------------------------------------------------------------------------
 
@@ -512,8 +517,7 @@ class CibCore:
         if name == TICK_TIMER:
             return self._durability.commits.tick()
         if name == SETTLE_TIMER:
-            self._durability.commits.settle()
-            return self._durability.outrank_departed()
+            return self._durability.commits.settle() + self._durability.outrank_departed()
         return self._sync.request_digests() if name == DIGEST_TIMER else []
 
     # -- shutdown --------------------------------------------------------------------------------------------

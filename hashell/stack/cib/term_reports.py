@@ -1,26 +1,55 @@
-"""Reports the term on this node's disk to the membership daemon, which passes it on to the voter. No I/O."""
+"""Reports this node's term to the membership daemon, which passes it on to the voter. No I/O."""
 
 from __future__ import annotations
+
+from collections.abc import Collection
 
 from lxml import etree
 
 from hashell.model.cib.version import CibVersion
+from hashell.model.fencing_lease_policy.required_settings import has_unmanaged_setting
+from hashell.model.operation.history import may_be_promoted
 from hashell.model.query import CibQuery
+from hashell.model.replica_list import find_current_nodes
 from hashell.model.start_alone import list_replicated, read_mode
 from hashell.model.survivor_record import Mode
+from hashell.model.values.scalars import is_true
 from hashell.model.witness import ANY_TERM, WitnessState
 from hashell.stack.cib.effects import ReportTerm
 from hashell.stack.effects import Effect
 
 
+def may_write_alone(cib: etree._Element, members: Collection[str]) -> bool:
+    """Return whether a replica in the partition of `members` may take writes without a further commit.
+
+    A primary need not ask before it continues alone. A standby must be promoted first, which takes a commit only if its
+    clone has a list of current replicas, and only if the cluster manages it.
+    """
+    query = CibQuery(cib)
+    names = {primitive.get("id", "") for primitive in list_replicated(query)}
+    if not names:
+        return False
+    if is_true(query.option("maintenance-mode")) or has_unmanaged_setting(cib):
+        return True
+    if any(find_current_nodes(cib, name) is None for name in names):
+        return True
+    states = cib.findall("status/node_state")
+    states = [state for state in states if state.get("uname") in members or is_true(state.get("remote_node"))]
+    histories = (history for state in states for history in state.iter("lrm_resource"))
+    return any(history.get("id", "").partition(":")[0] in names and may_be_promoted(history) for history in histories)
+
+
 class TermReports:
-    """Tracks the term on disk, and reports it whenever the membership daemon has another."""
+    """Tracks the terms on disk and in the run directory, and reports them whenever the membership daemon has others."""
 
     def __init__(self, loaded: etree._Element) -> None:
         self._stored_term = CibVersion.of(loaded).admin_epoch
+        self._snapshot_term: int | None = None
         self._terms: dict[int, int] = {}  # of the unfinished writes, by serial number
         self._latest = loaded
+        self._is_changing = False
         self._witness: WitnessState | None = None
+        self._reported: ReportTerm | None = None
 
     def start_write(self, serial: int, document: etree._Element) -> None:
         self._terms[serial], self._latest = CibVersion.of(document).admin_epoch, document
@@ -29,6 +58,18 @@ class TermReports:
         """Handle a successful write, which supersedes those with lower serial numbers."""
         self._stored_term = self._terms.get(serial, self._stored_term)
         self._terms = {number: term for number, term in self._terms.items() if number > serial}
+        return self._report()
+
+    def handle_snapshot(self, term: int | None) -> list[Effect]:
+        """Handle the term of the unwritten CIB in the run directory, which is None if there is none."""
+        self._snapshot_term = term
+        return self._report()
+
+    def handle_changing(self, *, is_changing: bool) -> list[Effect]:
+        """Handle the start or end of a period in which the voter must require this node's term."""
+        if is_changing == self._is_changing:
+            return []
+        self._is_changing = is_changing
         return self._report()
 
     def handle_witness(self, witness: WitnessState | None) -> list[Effect]:
@@ -42,4 +83,9 @@ class TermReports:
         query = CibQuery(self._latest)
         is_waived = read_mode(query) is Mode.ANY_NODE and next(list_replicated(query), None) is None
         term = ANY_TERM if is_waived else self._stored_term
-        return [] if term == self._witness.own_term else [ReportTerm(term)]
+        kept_term = self._stored_term if self._snapshot_term is None else self._snapshot_term
+        report = ReportTerm(term, kept_term, self._is_changing)
+        if report == self._reported and term == self._witness.own_term:
+            return []
+        self._reported = report
+        return [report]

@@ -39,6 +39,7 @@ class Partition:
     ran_alone: bool = False  #: it had quorum without a majority of the nodes, and has only grown since
     base_term: int = 0  #: the local term before the increments of this membership
     witness: WitnessState | None = None
+    is_changing: bool = False  #: a change is being committed, or the partition may have one that a majority lacks
 
     @property
     def majority(self) -> int:
@@ -57,6 +58,11 @@ class Partition:
     def has_write_quorum(self) -> bool:
         """Whether the CIB managers are a majority, if need be together with the voter."""
         return len(self.members) + self.has_witness >= self.majority
+
+    @property
+    def needs_witness(self) -> bool:
+        """Whether the CIB managers are a majority only together with the voter."""
+        return self.has_write_quorum and not self.has_majority
 
     @property
     def is_complete(self) -> bool:
@@ -197,9 +203,13 @@ class WriteQuorum:
         Return RAISE_TERM to increment it now, or WAIT if the peers must first catch up with this CIB. Return COMMITTED
         if no further increment is needed or possible.
         """
-        # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
-        wanted = LEAD if self.partition.has_write_quorum else LEAD - 1
-        if self.lead >= wanted or self.capable + self.partition.has_witness < self.needed:
+        partition, term = self.partition, self.own.version.admin_epoch
+        is_idle = partition.needs_witness and not partition.is_changing
+        if is_idle and partition.witness is not None and term > (partition.witness.required_term or 0):
+            return Verdict.COMMITTED
+        # The absent node may run without this partition later. Its first commit must then outrank an idle copy.
+        wanted = LEAD if partition.has_write_quorum and not is_idle else LEAD - 1
+        if self.lead >= wanted or self.capable + partition.has_witness < self.needed:
             return Verdict.COMMITTED
         has_joined = all(each.version == self.own.version for each in self.matching)
         return Verdict.RAISE_TERM if has_joined and self.may_raise_term else Verdict.WAIT

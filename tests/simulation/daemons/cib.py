@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree, empty_cib
 from hashell.model.cib.version import CibVersion
-from hashell.stack.cib.disk_writer import RETRY_SECONDS
+from hashell.stack.cib.disk_writer import RETRY_SECONDS, SNAPSHOT_SECONDS
 from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.effects import Effect, ReplyClient
@@ -16,12 +17,20 @@ from hashell.stack.wire.peers.peer_cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process
 
+if TYPE_CHECKING:
+    from tests.simulation.node import Node
+
 _WRITTEN = "Wed Dec 23 12:00:00 2026"  #: on all nodes, else their copies would differ in that for ever
 
 
 class CibManager(Process):
     name = "cib"
     core: CibCore
+
+    def __init__(self, node: Node) -> None:
+        super().__init__(node)
+        if not node.supervisor.resumes(self.name):
+            node.machine.disk.unwritten = None
 
     def start(self) -> None:
         disk = self.node.machine.disk
@@ -51,9 +60,11 @@ class CibManager(Process):
         self.world.heard.append((f"{self.node.name}#{self.number}", self.link.heard))
         self.actions[KeepDiscarded] = lambda asked: self._discarded.append(asked.document)
         witness = self.node.processes["membership"].witness
-        self.actions[ReportTerm] = lambda asked: witness.report(asked.term)
+        self.actions[ReportTerm] = witness.report
         self.actions[ReportCaughtUp] = lambda _asked: witness.report_cib(has_caught_up=True)
         witness.report_cib(has_caught_up=False)
+        if disk.unwritten is not None:
+            self.perform(self.core.restore_unwritten(copies.common(_without_status(disk.unwritten))))
         self.link.follow_quorum()
         self.link.join()
         self.ready = True
@@ -109,6 +120,11 @@ class CibManager(Process):
     def _write(self, asked: WriteDisk) -> None:
         self._queued = asked
         self._start_write()
+        self.node.after(SNAPSHOT_SECONDS, lambda: self.take(lambda: self._queued and self._update_snapshot()))
+
+    def _update_snapshot(self) -> None:
+        saved = self.node.machine.disk.unwritten = self._queued and self._queued.document
+        self.perform(self.core.snapshot_saved(None if saved is None else CibVersion.of(saved).admin_epoch))
 
     def _start_write(self) -> None:
         if (asked := self._queued) is not None and not self._is_writing:
@@ -126,6 +142,8 @@ class CibManager(Process):
         else:
             self._queued = None
         self.perform(self.core.disk_written(asked.serial, error))
+        if not error and self.node.machine.disk.unwritten is not None:
+            self._update_snapshot()
 
     def _store(self, asked: WriteDisk) -> str:
         disk = self.node.machine.disk

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.model.witness import WITNESS_KEY, WitnessState
+from hashell.stack.cib.effects import ReportTerm
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, StoreWitnessTerm
 from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY
@@ -32,9 +33,13 @@ class WitnessIo:
         value = self._net.node(self._node.id).cmap.values.get(WITNESS_KEY)
         return value and WitnessState.decode(value.python())
 
-    def report(self, term: int) -> None:
+    def report(self, asked: ReportTerm) -> None:
         """Deliver a report from the CIB manager."""
-        self._after(_IPC_SECONDS, lambda: self._call(lambda ring: ring.witness.report(term)))
+
+        def deliver(ring: RingNode) -> None:
+            ring.witness.report(asked.term, asked.kept_term, is_changing=asked.is_changing)
+
+        self._after(_IPC_SECONDS, lambda: self._call(deliver))
 
     def report_cib(self, *, has_caught_up: bool) -> None:
         """Deliver the CIB manager's report on whether it has caught up with a peer."""

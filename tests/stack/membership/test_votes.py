@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import pytest
@@ -193,6 +194,19 @@ def test_quorum_device_votes_only_while_it_polls() -> None:
     assert v.quorate(1)
     v.net.run(11)
     assert not v.quorate(1), "a device that is not heard of any more does not vote"
+
+
+def test_a_wait_that_a_reload_has_ended_does_not_keep_a_minority_quorate() -> None:
+    v = Votes(3, start=(1, 2), wait_for_all=True)
+    for is_on in (False, True):
+        for n in (1, 2):
+            votes = v.net.node(n).votes
+            reload = partial(votes.reload, replace(votes.config, wait_for_all=is_on))
+            v.net.do(n, lambda x, reload=reload: x.call(reload))
+        v.net.run(0.3)
+    assert v.quorate(1)
+    v.split((1,), (2,))
+    assert not v.quorate(1)
 
 
 def test_device_removed_by_a_reload_loses_its_vote_and_is_refused() -> None:

@@ -434,6 +434,7 @@ class VoteQuorum:
         votes, expected = config.votes != self.us.votes, config.expected != self.config.expected
         self.config = config
         self.two_node = config.two_node and not config.auto_tie_breaker
+        self.wfa_status &= config.waits_for_all  # A stale wait would freeze the verdict once the option is set again.
         self._send_info(self.us)
         self._send_device_info()
         if votes:

@@ -27,8 +27,8 @@ def may_write_alone(cib: etree._Element, members: Collection[str]) -> bool:
     """
     query = CibQuery(cib)
     names = {primitive.get("id", "") for primitive in list_replicated(query)}
-    if not names:
-        return False
+    if not names:  # DRBD 9 needs no agent, because it promotes a device that is opened.
+        return any(pair.get("value", "").startswith("/dev/drbd") for pair in cib.iterfind("configuration//nvpair"))
     if is_true(query.option("maintenance-mode")) or has_unmanaged_setting(cib):
         return True
     if any(find_current_nodes(cib, name) is None for name in names):

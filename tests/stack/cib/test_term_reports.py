@@ -1,0 +1,59 @@
+"""Which partitions may take writes that an absent node misses."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
+from hashell.stack.cib.term_reports import may_write_alone
+
+
+def build_pairs(tag, **values):
+    pairs = "".join(f'<nvpair id="{name}" name="{name}" value="{value}"/>' for name, value in values.items())
+    return f'<{tag} id="{tag}">{pairs}</{tag}>'
+
+
+def build_primitive(agent, content=""):
+    return f'<primitive id="db" class="ocf" provider="heartbeat" type="{agent}">{content}</primitive>'
+
+
+def build_clone(**meta):
+    return (
+        f'<clone id="dbs">{build_pairs("meta_attributes", promotable="true", **meta)}{build_primitive("redis")}</clone>'
+    )
+
+
+def build_cib(resources, last_operation="start", **options):
+    properties = build_pairs("cluster_property_set", **{"dc-version": DC_VERSION}, **options)
+    listed = (
+        f'<cluster_property_set id="{SET_ID}"><nvpair id="l" name="{PREFIX}db" value="n1 n2"/></cluster_property_set>'
+    )
+    history = f'<lrm_resource id="db"><lrm_rsc_op id="o" operation="{last_operation}" rc-code="0"/></lrm_resource>'
+    return etree.fromstring(
+        f"<cib><configuration><crm_config>{properties}{listed}</crm_config><resources>{resources}</resources>"
+        f'</configuration><status><node_state uname="n1">{history}</node_state></status></cib>'
+    )
+
+
+@pytest.mark.parametrize(
+    "cib",
+    [
+        build_cib(build_clone(), "promote"),
+        build_cib(build_clone(**{"promoted-max": "2"})),
+        build_cib(build_clone(**{"is-managed": "false"})),
+        build_cib(build_clone(), **{"maintenance-mode": "true"}),
+        build_cib(f'<bundle id="b"><podman image="i" promoted-max="1"/>{build_primitive("redis")}</bundle>'),
+        build_cib(build_primitive("galera")),
+        build_cib(build_primitive("Filesystem", build_pairs("instance_attributes", device="/dev/drbd0"))),
+    ],
+    ids=["primary", "two primaries", "unmanaged", "maintenance", "bundle", "known agent", "DRBD without an agent"],
+)
+def test_a_replica_may_write_without_a_commit(cib):
+    assert may_write_alone(cib, ["n1"])
+
+
+def test_a_listed_standby_and_other_resources_may_not():
+    assert not may_write_alone(build_cib(build_clone()), ["n1"])
+    assert not may_write_alone(build_cib(build_clone(), "promote"), ["n2"])
+    assert not may_write_alone(build_cib(build_primitive("IPaddr2")), ["n1"])

@@ -7,7 +7,9 @@ from random import Random
 
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import SLOW, Cluster
+from tests.simulation.disk import FULL
 from tests.simulation.node import Node
+from tests.simulation.script import COMBINED
 from tests.simulation.sites import REPLICATED
 
 _SHORT = (0.05, 0.2, 0.5, 1.0)
@@ -43,6 +45,8 @@ class RandomFaults:
         )
         if cluster.voters:
             self._kinds += ((5, self.voter_fault),)
+        if cluster.voters and cluster.settings.is_combined:
+            self._kinds += ((4, self.bridge), (4, self.full_disk))
         if cluster.remote:
             self._kinds += ((6, self.remote_fault),)
 
@@ -144,6 +148,43 @@ class RandomFaults:
         self._cluster.judge.endanger(voter.id)
         fault()
         voter.boot_later(self._pick.choice("seconds", self.durations))
+
+    @step("node", site=COMBINED, voters=1)
+    def full_disk(self) -> None:
+        """Fill a node's disk, and commit a change that it can only keep in memory."""
+        if node := self._some_node():
+            self._note(f"the disk of {node.name} is full")
+            node.machine.disk.error = FULL
+            self._cluster.change(node.id)
+
+    @step("node", site=COMBINED, voters=1)
+    def bridge(self) -> None:
+        """Reboot a node without its links to the other nodes, and later restart the voter, which reaches all.
+
+        If nothing else has failed, a node must regain quorum before the links are repaired.
+        """
+        cluster, net, victim = self._cluster, self._net, self._some_node()
+        if victim is None:
+            return
+        hosts, seconds = list(cluster.hosts.values()), 10 + 5 * cluster.token_ms / 1000
+        is_calm = not cluster.judge.hit and all(host.up for host in hosts)
+        self._note(f"{victim.name} reboots and reaches only the voter, which restarts")
+        cluster.judge.touch(*net.members, reason="bridge")
+        victim.power_off()
+        victim.boot_later(seconds)
+        for peer in cluster.nodes.keys() - {victim.id}:
+            net.deaf[victim.id, peer] = net.deaf[peer, victim.id] = None
+        net.run(2 * seconds)
+        for voter in cluster.voters.values():
+            voter.power_off()
+            voter.boot_later(seconds)
+        net.run(seconds + 1)
+        has_quorum = net.run_until(
+            lambda: any(node.ring_is_up and net.node(node.id).quorate for node in cluster.nodes.values()), 6 * seconds
+        )
+        if is_calm and not has_quorum and all(host.up for host in hosts):
+            cluster.violated("no node has quorum, although the voter reaches all of them")
+        net.heal()
 
     @step("remote_hit", remote=True)
     def remote_fault(self) -> None:

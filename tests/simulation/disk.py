@@ -20,6 +20,7 @@ class Disk:
     revocations: TicketRecords | None = None
     #: In the run directory, with the supervisor under which they were saved.
     tickets: tuple[object, TicketRecords | None] = (None, None)
+    unwritten: etree._Element | None = None  #: in the run directory, which only a restarted CIB manager reads
     witness_term: int | None = None  #: on a voter
     discarded: list[etree._Element] = field(default_factory=list)
     seconds: float = _USUAL_SECONDS  #: duration of one write

@@ -92,4 +92,6 @@ class Administrator(Operator):
             if node:
                 yield from self._act(Action(_FENCING_VERBS[command], name), session)
         else:
+            if line.startswith("resource force-promote"):
+                self._cluster.writer.forced.add(name)
             yield from terminal.type(line)

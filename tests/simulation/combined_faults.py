@@ -14,6 +14,7 @@ from tests.simulation.script import COMBINED, EVENTS
 from tests.simulation.sites import GUEST, REPLICATED
 from tests.simulation.waivers import Check
 
+_MAINTENANCE = "configuration//nvpair[starts-with(@name, 'maintenance') or @name='is-managed']"
 _AROUND_THE_HOLD = (3.0, 4.5, 7.0)
 _EVENT_SECONDS = {"missed_write": 110}  #: pgsql waits 100 s for a standby that has lost power
 _JOB_LIMIT = 4
@@ -45,7 +46,7 @@ class CombinedFaults(RandomFaults):
             (1, self.high_load),
         )
         if REPLICATED in resources:
-            self._kinds += ((3, self.broken_replication),)
+            self._kinds += ((3, self.broken_replication), (1, self.enabled_unit))
         if cluster.settings.libvirt:
             self._kinds += ((2, self.stalled_migration),)
 
@@ -185,6 +186,23 @@ class CombinedFaults(RandomFaults):
             self._devices.wrecks[:] = [wreck for wreck in self._devices.wrecks if wreck is not host]
             self._devices.unplugged.discard(host.name)
             host.boot()
+
+    @step("node", site=COMBINED)
+    def enabled_unit(self) -> None:
+        """Repair a host, whose replica starts as a primary if it is outdated and no administrator is in charge."""
+        cluster, settings = self._cluster, self._cluster.settings
+        down = [node for node in cluster.nodes.values() if not node.up]
+        self.repaired_host()
+        replicas = [node.machine.replica for node in down if node.up and REPLICATED not in node.machine.active]
+        copies = (node.machine.disk.document for node in cluster.nodes.values())
+        is_resting = any(cib is not None and cib.xpath(_MAINTENANCE) for cib in copies)
+        if is_resting or settings.replication or "meta.track-replicas" in dict(settings.options):
+            return
+        for replica in (each for each in replicas if not cluster.writer.is_current(each)):
+            self._hit(replica.node, f"the replica on {replica.node.name} starts as a primary")
+            replica.start_as_primary()
+            if not self._net.run_until(lambda each=replica: not each.is_self_promoted, 60.0):
+                replica.node.machine.ends(REPLICATED)  # before an administrator can declare it current
 
     @step("resource", site=COMBINED)
     def restart_loop(self) -> None:

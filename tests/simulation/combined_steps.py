@@ -184,7 +184,8 @@ class StepGenerator:
             if scenario.explain_missing_quorum():
                 replicas = [node.machine.replica for node in cluster.nodes.values()]
                 self._choices.focus = [each.node.name for each in replicas if not cluster.writer.is_current(each)]
-                self._draw_step("repaired_host", PAUSES)
+                is_enabled = bool(self._choices.focus) and dice.random() < 0.3
+                self._draw_step("enabled_unit" if is_enabled else "repaired_host", PAUSES)
         down = list(list_outages(cluster, self._site))
         # An agent that refuses a promotion tempts the administrator to try one thing after another.
         is_refused = REPLICATED in down and cluster.settings.replication

@@ -101,18 +101,13 @@ def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_
     assert run.read_list("n1") == "n1 n2"
 
 
-def boot_outdated_n1_as_primary(run):
+def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported(start):
+    run = start()
     run.cluster.net.run(5.0)  # the move's constraint is gone
     run.perform("fault dead_host node=n1")
     assert run.wait_for_primary("n2")
-    run.perform("fault dead_host node=n2 wait=0", "fault repaired_host node=n1 wait=0")
-    run.cluster.nodes[1].machine.replica.start_as_primary()
-    run.perform("fault repaired_host node=n2 wait=0")
-
-
-def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported(start):
-    run = start()
-    boot_outdated_n1_as_primary(run)
+    run.perform("fault dead_host node=n2 wait=0", "fault repaired_host node=n2 wait=0")
+    run.perform("fault enabled_unit node=n1 wait=0")
     assert run.wait_for_primary("n2")
     assert run.cluster.net.run_until(lambda: run.read_list("n2") == "n1 n2" and run.cluster.is_idle(), 60.0)
     (problem,) = (each for each in problems_of(build_board(run.read_cib("n1"))) if each.subject == REPLICATED)

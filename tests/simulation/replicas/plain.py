@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 SCORE = f"master-{REPLICATED}"
-WRITE_TIMEOUT = 10.0  #: MariaDB's default
 #: The time that a working partition gets to record a lost replica, besides the fencing hold. An idle one needs less.
 _RECORDING_SECONDS, _IDLE_SECONDS = 15.0, 3.0
 
@@ -37,6 +36,7 @@ class Replica:
         self.is_link_broken = False  #: the network that it replicates over, but not the cluster's
         self.is_self_promoted = False  #: it has started as a primary with its host, and has no clients yet
         self._is_awaited = False  # a primary waits for it, until the timeout
+        self._is_leaving = False  # it is disconnecting from the primary in an orderly way
         self._missing_since: float | None = None
         self._left_by: Replica | None = None  # the primary that writes without it, until the cluster must know that
         self._is_reported = False  # its agent has found it stopped or behind
@@ -80,12 +80,22 @@ class Replica:
             if peer._is_awaited and peer._missing_since is None:
                 peer._missing_since = peer._blind_at = peer._busy_at = now
                 peer._left_by = self if self._world.writer.is_current(peer) else peer._left_by
-            if peer._is_awaited and now >= peer._missing_since + WRITE_TIMEOUT:
+            if peer._is_awaited and now >= peer._missing_since + self._write_timeout:
                 peer._is_awaited = peer.has_caught_up = False
             if peer._left_by is not None and self._must_be_noticed(peer):
                 peer._left_by = None
         peers = [peer for peer in self._list_followers() if peer._is_awaited or peer.has_caught_up]
         return peers if all(map(self.reaches, peers)) else None
+
+    @property
+    def _recording_time(self) -> float:
+        hold = dict(self._world.settings.options).get("dropout-tolerance", "6s")
+        return float(hold.removesuffix("s")) + _RECORDING_SECONDS
+
+    @property
+    def _write_timeout(self) -> float:
+        """Long enough for a working cluster to notice a lost node, as the recipe's is, but not for failing fencing."""
+        return 2.5 * self._world.token_ms / 1000 + self._recording_time + 1.0
 
     def _list_followers(self) -> list[Replica]:
         return self.list_peers()
@@ -103,8 +113,7 @@ class Replica:
             peer._blind_at = now
         if peer._blind_at == now or not world.is_idle():
             peer._busy_at = now
-        hold = float(dict(world.settings.options).get("dropout-tolerance", "6s").removesuffix("s"))
-        return now > peer._busy_at + _IDLE_SECONDS or (is_lost and now > peer._blind_at + hold + _RECORDING_SECONDS)
+        return now > peer._busy_at + _IDLE_SECONDS or (is_lost and now > peer._blind_at + self._recording_time)
 
     def _is_working(self, host: Node) -> bool:
         """Return whether a member runs its daemons, and can store a change."""
@@ -148,8 +157,7 @@ class Replica:
         primaries = [peer for peer in self.list_peers() if peer.primary]
         if action == "start" and not primaries:
             self._await()
-        elif action == "stop" and all(peer.reaches(self) for peer in primaries):
-            self._is_awaited = False
+        self._is_leaving = action == "stop" and all(peer.reaches(self) for peer in primaries)
         if action == "promote":
             self._world.judge.promoting(self.node)
             self.primary = self.is_running
@@ -170,6 +178,7 @@ class Replica:
         if action == "notify":
             return code
         if code == OcfCode.OK and action == "stop":
+            self._is_awaited &= not self._is_leaving
             self.crash()
         elif code == OcfCode.OK and action == "demote":
             self.primary = self.is_writable = self.is_self_promoted = False

@@ -67,6 +67,8 @@ class StepGenerator:
             self._draw_loss_of_data_holder()
         elif GUEST in self._site.single and dice.random() < 0.1:
             self._draw_loss_during_migration()
+        elif self._cluster.settings.fencing in ("hypervisor", "isolating") and dice.random() < 0.4:
+            self._draw_long_stall()
         elif dice.random() < 0.06:
             self._draw_failure_beside_loop()
         elif not self._spares and dice.random() < (0.7 if len(self._cluster.nodes) == 2 else 0.3):
@@ -132,6 +134,12 @@ class StepGenerator:
         if sources and self._dice.random() < 0.6:
             self._choices.focus = [sources[0].machine.hypervisor.target.name]
         self._draw_step(self._dice.choice(("power_loss", "dead_host", *_LOSSES)), PAUSES)
+
+    def _draw_long_stall(self) -> None:
+        """Freeze a node for so long that it is usually fenced while it still has its state."""
+        longest = max(self._trouble.durations)
+        self._choices.focus = [longest]
+        self._draw_step("frozen_node", (longest,))
 
     def _draw_failure_beside_loop(self) -> None:
         """Let one resource fail for ever and another once, usually while few actions may run at a time."""

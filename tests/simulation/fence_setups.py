@@ -6,8 +6,18 @@ runs while either outlet is on. Fabric fencing leaves a host running, but its se
 The delay `favourite` lets one node win every fence race. A device with the flaw `one_session` refuses all other calls
 while it answers a power query, even if that agent is killed. With `cycle`, a reboot is one call. With `reset_only`, the
 device refuses `off` and `on` for a host that it alone can fence, and with `failing_on` it refuses every other `on`.
-Neither refuses an unfencing, without which a node cannot run anything. With `suspends`, it reports a frozen host as
-off, as hypervisors do for a suspended guest.
+Neither refuses an unfencing, without which a node cannot run anything. With `suspends`, it wrongly reports a
+frozen host as off, but really switches it off. With `unlisted`, hashell knows nothing about its agent.
+
+With `controller`, the management controller is the only device. The other setups follow the agents that they name:
+
+- `hypervisor`: a frozen host is a suspended guest. The agent calls it off, skips the `off`, and resumes it with `on`.
+- `isolating`: `off` and `reboot` disconnect a host, which keeps running. `on` reconnects it.
+- `crosslink`: the second level calls a host off that does not answer. Its fencing succeeds only for one that is off,
+  because no cluster is safe if it confirms more.
+
+A suspended or disconnected host does nothing that the others can see, so it is simulated as off. To resume or reconnect
+it after its fencing is a violation. An operator who starts it discards its state first.
 """
 
 from __future__ import annotations
@@ -18,6 +28,7 @@ from dataclasses import dataclass
 
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentJob, FenceResult
+from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.wire.stonithd.operation import State
 from tests.simulation.cluster import Cluster
 from tests.simulation.daemons.process import Process
@@ -28,8 +39,19 @@ from tests.simulation.script import MOST_HOSTS, Settings
 from tests.simulation.sites import REMOTE, list_related
 from tests.simulation.waivers import Check
 
-_DEVICES = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left", "right"), "fabric": ("fabric",), "watchdog": ()}
-_LEVELS = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left,right",)}
+_DEVICES = {
+    "two_levels": ("bmc", "pdu"),
+    "two_supplies": ("left", "right"),
+    "fabric": ("fabric",),
+    "watchdog": (),
+    "controller": ("bmc",),
+    "hypervisor": ("virt",),
+    "isolating": ("cloud",),
+    "crosslink": ("bmc", "cable"),
+}
+_LEVELS = {"two_levels": ("bmc", "pdu"), "two_supplies": ("left,right",), "crosslink": ("bmc", "cable")}
+#: The devices that imitate a real agent. None of these has the parameter `method`.
+_AGENTS = {"virt": "fence_virsh", "cloud": "fence_aws_vpc_net", "cable": "fence_crosslink"}
 FAVOURITE = "n1"
 _BASE_SECONDS, _FAVOURITE_SECONDS = 5, 30
 _DELAYS = {
@@ -46,12 +68,14 @@ _SLOW_BOOT = (20.0, 60.0)
 
 def _format_device(name: str, hosts: str, delay: str, flaw: str) -> str:
     params = {"pcmk_host_list": hosts, "part": name, **dict([_DELAYS[delay]] if delay else [])}
-    params["method"] = "cycle" if flaw == "cycle" or name == "fabric" else "onoff"
+    if name not in _AGENTS:
+        params["method"] = "cycle" if flaw == "cycle" or name == "fabric" else "onoff"
+    agent = "fence_site" if flaw == "unlisted" else _AGENTS.get(name, "fence_power")
     pairs = "".join(f'<nvpair id="{name}-{key}" name="{key}" value="{value}"/>' for key, value in params.items())
     unfencing = '<meta_attributes id="fabric-meta"><nvpair id="provides" name="provides" value="unfencing"/>'
     meta = f"{unfencing}</meta_attributes>" if name == "fabric" else ""
     attributes = f'<instance_attributes id="{name}-params">{pairs}</instance_attributes>'
-    return f'<primitive id="{name}" class="stonith" type="fence_power">{attributes}{meta}</primitive>'
+    return f'<primitive id="{name}" class="stonith" type="{agent}">{attributes}{meta}</primitive>'
 
 
 def format_devices(settings: Settings) -> str:
@@ -102,6 +126,8 @@ class Devices(Power):
         self._exclusions: dict[Node, _Exclusion] = {}
         self._refused_on: set[tuple[str, str]] = set()  #: the devices and hosts whose latest `on` was refused
         self._needs_unfencing = settings.fencing == "fabric"
+        self._setup = settings.fencing
+        self._kept: dict[Node, float] = {}  #: the fenced hosts whose state has survived, and when that boot began
         self._calm_at = 0.0  #: The DC may not know a later boot, and then rightly fences again.
 
     def run(self, by: Node, job: AgentJob, done: Callable[[FenceResult], None]) -> None:
@@ -115,11 +141,13 @@ class Devices(Power):
             by.after(0.1, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device has no free session")))
         elif self._refuses(job.action, part, target):
             by.after(0.3, lambda: done(FenceResult(1, ExecStatus.ERROR, f"the device refuses {job.action}")))
+        elif part == "cable" and job.action in FENCING_ACTIONS and (job.action != "off" or self._is_up(target)):
+            by.after(0.3, lambda: done(FenceResult(1, ExecStatus.ERROR, "the cable switches nothing")))
         elif job.action == "status" and self._flaw == "hung_status":
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
         elif job.action == "status" and self._flaw == "one_session":
             self._sessions[device] = now + _SESSION_SECONDS
-            self._world.at(_SESSION_SECONDS, lambda: done(self._report_state(job)))
+            self._world.at(_SESSION_SECONDS, lambda: done(self._report_state(by, job)))
         else:
             super().run(by, job, done)
 
@@ -129,8 +157,22 @@ class Devices(Power):
         if self._flaw == "failing_on" and action == "on":
             self._refused_on ^= {(part, target)}
             return (part, target) in self._refused_on
-        is_level = part in ("left", "right", "fabric")
-        return self._flaw == "reset_only" and action in ("off", "on") and not is_level
+        can_reset = part not in ("left", "right", "fabric", *_AGENTS)
+        return self._flaw == "reset_only" and action in ("off", "on") and can_reset
+
+    def list_unfenceable(self) -> list[Node]:
+        hosts = self._world.nodes.values() if self._setup == "controller" else ()
+        return [host for host in hosts if host.name in self.unplugged]
+
+    def _is_up(self, name: str) -> bool:
+        return any(node.name == name and node.up for node in self._world.nodes.values())
+
+    def _is_suspended(self, victim: Node | RemoteNode) -> bool:
+        is_guest = self._setup == "hypervisor" and isinstance(victim, Node)
+        return is_guest and victim.up and victim.frozen_until > self._world.now
+
+    def _finds_on(self, victim: Node | RemoteNode) -> bool:
+        return super()._finds_on(victim) and not self._is_suspended(victim)
 
     def _waits_for_power(self, job: AgentJob) -> bool:
         is_reset = self._flaw == "reset_only" and job.action == "reboot"
@@ -157,18 +199,24 @@ class Devices(Power):
     def _draw_seconds(self) -> float:
         return super()._draw_seconds() + _SLOW_SECONDS * (self._flaw == "slow")
 
-    def _is_off(self, job: AgentJob) -> bool:
+    def _is_off(self, by: Node, job: AgentJob) -> bool:
         part, name = job.params["part"], job.params["plug"]
         if part == "fabric":
             return any(node.name == name and not node.machine.has_storage for node in self._world.nodes.values())
         if part in ("pdu", "left", "right"):
             return (name, part) in self._open
         node = next((node for node in self._world.nodes.values() if node.name == name and node.up), None)
+        if part == "cloud":
+            return any(host.name == name and host.started == boot for host, boot in self._kept.items())
+        if part == "cable":
+            return node is None or not by.machine.replica.shares_network(node.machine.replica)
+        if node is not None and self._is_suspended(node):
+            return True
         if self._flaw == "suspends" and node is not None and node.frozen_until > self._world.now:
             self._mistaken[name] = self._world.now
             self._world.judge.misreported(node)
             return True
-        return super()._is_off(job)
+        return super()._is_off(by, job)
 
     def _check_fencing(self, victim: Node | RemoteNode) -> None:
         super()._check_fencing(victim)
@@ -205,8 +253,23 @@ class Devices(Power):
             self._open.discard((victim.name, part)) if is_on else self._open.add((victim.name, part))
             if had_power != self.has_power(victim.name):
                 super()._act(victim, job)
+        elif part in ("virt", "cloud") and isinstance(victim, Node):
+            self._act_on_guest(victim, job)
         else:
             super()._act(victim, job)
+
+    def _act_on_guest(self, victim: Node, job: AgentJob) -> None:
+        action, is_isolating = job.params["action"], job.params["part"] == "cloud"
+        if action != "on" and victim.up and (is_isolating or self._is_suspended(victim)):
+            self._kept[victim] = victim.started
+        switches_on = action == "on" or (action == "reboot" and not is_isolating)
+        if switches_on and self._kept.get(victim) == victim.started:
+            self._world.violated(f"{victim.name} continues with the state that it had before its fencing")
+        if not is_isolating:
+            super()._act(victim, job)
+        elif action != "on":
+            self._check_fencing(victim)
+            victim.power_off()
 
     def _record_exclusion(self, victim: Node) -> None:
         known = self._exclusions[victim] = _Exclusion(victim.started, self._list_reported(victim))

@@ -1,7 +1,7 @@
 """The fence device of a simulated cluster: a power controller on a network of its own.
 
 It may fail, be slow or hang, but a node that it reports as fenced is off. Like the real agents, it waits in vain for
-a wreck to come on, unless it only cycles the power.
+a wreck to come on, unless it only cycles the power, and prints whether an `off` found the node on.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 _DONE = FenceResult(0, ExecStatus.DONE)
+_POWERED_OFF = FenceResult(0, ExecStatus.DONE, stdout="Success: Powered OFF\n")
+_ALREADY_OFF = FenceResult(0, ExecStatus.DONE, stdout="Success: Already OFF\n")
 
 
 class Power:
@@ -41,7 +43,7 @@ class Power:
         """Run the device's agent on that node."""
         chance, world = self._world.random.random(), self._world
         if job.action == "status" and job.params.get("plug"):
-            by.after(0.05, lambda: done(self._report_state(job)))
+            by.after(0.05, lambda: done(self._report_state(by, job)))
             return
         if job.action not in ("off", "reboot", "on"):
             by.after(0.05, lambda: done(_DONE))
@@ -64,6 +66,10 @@ class Power:
         if job is not None and job.action == "on":
             self._aborted.append(job)
 
+    def list_unfenceable(self) -> list[Node]:
+        """Return the nodes that no device can fence until their hardware is repaired."""
+        return []
+
     def _waits_for_power(self, job: AgentJob) -> bool:
         return job.params["action"] != "off" and job.params.get("method") == "onoff"
 
@@ -71,13 +77,17 @@ class Power:
         """Return the time until the device acts."""
         return self.delay + self._world.random.uniform(0.1, 1.5)
 
-    def _report_state(self, job: AgentJob) -> FenceResult:
+    def _report_state(self, by: Node, job: AgentJob) -> FenceResult:
         if not self.reports_state:
             return FenceResult(1, ExecStatus.ERROR, "the device has no power state")
-        return FenceResult(2, ExecStatus.ERROR, "off") if self.reports_off or self._is_off(job) else _DONE
+        return FenceResult(2, ExecStatus.ERROR, "off") if self.reports_off or self._is_off(by, job) else _DONE
 
-    def _is_off(self, job: AgentJob) -> bool:
+    def _is_off(self, by: Node, job: AgentJob) -> bool:
         return any(node.name == job.params["plug"] and not node.up for node in self._world.nodes.values())
+
+    def _finds_on(self, victim: Node | RemoteNode) -> bool:
+        """Return whether the agent's own check before an `off` finds the node on."""
+        return victim.up
 
     def _act(self, victim: Node | RemoteNode, job: AgentJob) -> None:
         action = job.params["action"]
@@ -101,14 +111,15 @@ class Power:
         if any(job is aborted for aborted in self._aborted):
             return
         world.note(f"{job.params['action']} of {victim.name} by {by.name}")
+        result = _DONE if job.params["action"] != "off" else _POWERED_OFF if self._finds_on(victim) else _ALREADY_OFF
         self._act(victim, job)
         world.report_event("fenced", victim.name, by.name)
         if victim in self.wrecks and self._waits_for_power(job):
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "the node does not come on")))
         elif self.untold is None:
-            world.at(world.random.uniform(0.1, 0.5), lambda: done(_DONE))
+            world.at(world.random.uniform(0.1, 0.5), lambda: done(result))
         else:
-            self.untold.append(lambda: done(_DONE))
+            self.untold.append(lambda: done(result))
 
     @property
     def remaining_hang_seconds(self) -> float:

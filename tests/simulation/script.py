@@ -30,11 +30,17 @@ from tests.support.combinations import OPTIONS
 DAEMONS = ("membership", "cib", "stonithd", "lrmd", "attrd", "schedulerd", "crmd")
 COMBINED = "combined"  #: the site whose resources, fencing and options are settings
 MOST_HOSTS = 6  #: in a combined run, in which nodes can join
-FENCING_SETUPS = ("one_device", "two_levels", "two_supplies", "fabric", "watchdog")
+FENCING_SETUPS = (
+    *("one_device", "two_levels", "two_supplies", "fabric", "watchdog"),
+    *("controller", "hypervisor", "isolating", "crosslink"),
+)
 REPLICATIONS = ("pgsql", "drbd")
 EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore")
 FENCE_DELAYS = ("base", "random", "favourite")
-DEVICE_FLAWS = ("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on", "suspends")
+DEVICE_FLAWS = (
+    *("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on", "suspends"),
+    "unlisted",
+)
 #: What the simulation reports as it happens, so that a fault can be timed to it.
 EVENTS = (
     *("start", "stop", "promote", "demote", "notify", "migrate_to", "handover", "migrated"),

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.model.agent_metadata import parse_metadata
+from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.cib.document import copy_tree
 from hashell.model.exit_codes import ExitCode
 from hashell.model.ring_timing import RingTiming
@@ -28,13 +29,19 @@ from tests.simulation.daemons.process import Connection, Process, connect
 
 _ACTIONS = ("on", "off", "reboot", "status", "list", "monitor", "metadata")
 # By default a reboot is one call, so that a node can be back before its result. Combinations set `method=onoff`.
-_METADATA = parse_metadata(
-    '<resource-agent name="fence_power"><parameters><parameter name="plug"/>'
-    '<parameter name="method"><content type="string" default="cycle"/></parameter></parameters><actions>'
-    + "".join(f'<action name="{action}"/>' for action in _ACTIONS)
-    + "</actions></resource-agent>",
-    "fence_power",
+_OWN_PARAMETERS = (
+    '<parameter name="method"><content type="string" default="cycle"/></parameter>'
+    '<parameter name="hashell_device_kind"><content type="string" default="power"/></parameter>'
 )
+
+
+@cache
+def _build_metadata(agent: str) -> AgentMetadata:
+    """Return an agent's metadata. Only `fence_power` declares its kind."""
+    parameters = '<parameter name="plug"/>' + _OWN_PARAMETERS * (agent == "fence_power")
+    actions = "".join(f'<action name="{action}"/>' for action in _ACTIONS)
+    body = f"<parameters>{parameters}</parameters><actions>{actions}</actions>"
+    return parse_metadata(f'<resource-agent name="{agent}">{body}</resource-agent>', agent)
 
 
 class Order(NamedTuple):
@@ -164,4 +171,5 @@ class FencerProcess(Process):
         self.world.power.run(self.node, asked.job, ended)
 
     def _fetch(self, asked: FetchMetadata) -> None:
-        self.receive("agents", lambda: self.perform(self.core.metadata(asked.agent, _METADATA, self.now())))
+        metadata = _build_metadata(asked.agent.type)
+        self.receive("agents", lambda: self.perform(self.core.metadata(asked.agent, metadata, self.now())))

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
-from hashell.client.fencing.devices import find_agent_delays
+from hashell.authoring.cluster_agents import ClusterAgents
+from hashell.client.fencing.devices import find_agent_delays, find_unknown_devices
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
 from hashell.client.replication.checks import describe_unchecked, read_write_timeouts
@@ -14,6 +15,7 @@ from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.results import CIB, Check, State, conclude
+from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_proofs import read_proofs
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
@@ -43,6 +45,21 @@ def check_fencing(context: Context) -> Iterator[Check]:
         message = f"{device} waits for its agent's `delay` even if the node is off"
         advice = f"replace it with pcmk_delay_base, which ends early in that case: `configure edit {device}`"
         yield Check("fence-delay", State.NOTE, message, advice, resource=device)
+    if context.is_live and board.stonith_enabled:
+        yield from _report_unknown_devices(context)
+
+
+def _report_unknown_devices(context: Context) -> Iterator[Check]:
+    def read_metadata(agent: str) -> AgentMetadata | None:
+        try:
+            return ClusterAgents(context.connection).metadata("stonith", "", agent, fresh=False)
+        except HashellError:
+            return None
+
+    for device in find_unknown_devices(context.cib, read_metadata):
+        message = f"{device} leaves a fenced node off, because its agent's `on` might resume or reconnect that node"
+        advice = f"if you know what the agent does, set hashell_device_kind: `configure edit {device}`"
+        yield Check("fence-kind", State.NOTE, message, advice, resource=device)
 
 
 def report_proofs(context: Context) -> Iterator[Check]:

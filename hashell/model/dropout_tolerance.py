@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from hashell.model.fence_device_kinds import DeviceKind, find_device_kind
 from hashell.model.fencing_lease_policy.chains import Chains
 from hashell.model.fencing_lease_policy.overrides import Overrides
 from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.query.fencing import FABRIC_AGENTS, find_fence_primitives, has_fencing_method, is_fencing_enabled
+from hashell.model.query.fencing import find_fence_devices, has_fencing_method, is_fencing_enabled
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
@@ -65,8 +66,8 @@ def fences_before_recovery(query: CibQuery) -> bool:
 
 def has_fabric_fencing(query: CibQuery) -> bool:
     """Return whether a node may stay up after it has been fenced."""
-    agents = (query.agent(device).type for device in find_fence_primitives(query))
-    return uses_unfencing(query.root) or not FABRIC_AGENTS.isdisjoint(agents)
+    kinds = (find_device_kind(device.agent, device.params) for device in find_fence_devices(query))
+    return uses_unfencing(query.root) or DeviceKind.FABRIC in kinds
 
 
 def _find_unprotected(configuration: _Element, chains: Chains) -> Iterator[str]:

@@ -158,7 +158,15 @@ class FaultId(StrEnum):
         Threshold(),
         "{subject} was fenced and may still be off",
         "node clearstate {subject}",
-        "check its power supply and switch it on, or wait for the next attempt; to leave it off, run {}",
+        "check its power supply and switch it on; to keep the cluster from switching it on, run {}",
+    )
+    LEFT_OFF = (
+        "left-off",
+        Threshold(),
+        "{subject} was fenced, and the cluster does not switch it on again",
+        "node clearstate {subject}",
+        "never resume or reconnect it: discard any saved state, or power it off if it is running, and then boot it; "
+        "to leave it off, run {}",
     )
     DRBD_PEER = (
         "drbd-peer",

@@ -22,7 +22,7 @@ SUPPLIES = "primitive left stonith:fence_pdu\nprimitive right stonith:fence_pdu\
 def read_metadata(_agents: ClusterAgents, _standard: str, _provider: str, agent: str, *, fresh: bool):
     if agent == "fence_absent":
         raise failed("the agent is not installed", "install it")
-    return metadata("off") if agent == "fence_blind" else metadata()
+    return metadata("off") if agent == "fence_blind" else metadata(is_power=agent != "fence_sbd")
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 
 from lxml.etree import _Element as Element
 
@@ -10,6 +10,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.cib.node_kinds import NodeKind
+from hashell.model.fence_device_kinds import DeviceKind
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import (
     WATCHDOG_AGENT,
@@ -198,7 +199,7 @@ def find_power_levels(
     """Return the sets of devices from which the fencer of `asker` can learn that `target` is off.
 
     `users` has the nodes that may use each restricted device. An agent that is not in `metadata` is assumed to have a
-    `status` action.
+    `status` action, and to declare itself a power device if hashell does not know it.
     """
     cib = Cib(root)
     devices = {device.id: device for device in _devices(cib) if asker in users.get(device.id, (asker,))}
@@ -206,12 +207,24 @@ def find_power_levels(
         if device := devices.get(primitive.get("id", "")):
             device.meta = (metadata or {}).get(device.agent)
             device.provides_unfencing = cib.query.meta(primitive).get("provides", "").lower() == "unfencing"
-    return list_power_levels(_topology(cib).levels_for(target), devices, target)
+    levels = list_power_levels(_topology(cib).levels_for(target), devices, target)
+    return [level.devices for level in levels if level.is_proof]
 
 
 def find_agent_delays(root: Element) -> list[str]:
     """Return the enabled power devices whose agent has a `delay` of its own."""
-    return [device.id for device in _devices(Cib(root)) if device.switches_power and device.has_agent_delay]
+    return [device.id for device in _devices(Cib(root)) if device.kind.may_switch_power and device.has_agent_delay]
+
+
+def find_unknown_devices(root: Element, read_metadata: Callable[[str], AgentMetadata | None]) -> list[str]:
+    """Return the enabled devices that leave a node off after a reboot, because their kind is unknown."""
+    cib, found = Cib(root), []
+    for device in _devices(cib):
+        if device.kind is DeviceKind.UNKNOWN:
+            device.meta = read_metadata(device.agent)
+            if device.kind is DeviceKind.UNKNOWN and any(map(device.splits_reboot, cib.node_names())):
+                found.append(device.id)
+    return found
 
 
 def _devices(cib: Cib, *, switched_off: bool = False) -> list[Device]:

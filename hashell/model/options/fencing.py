@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from hashell.model.fence_device_kinds import KIND_PARAMETER, DeviceKind
 from hashell.model.options.cluster import Option
 
 _ACTIONS = ("reboot", "off", "on", "list", "monitor", "status")
@@ -42,6 +43,13 @@ FENCE_OPTIONS: tuple[Option, ...] = (
     ),
     Option("pcmk_delay_max", "timeout", "0s", "upper limit for a random delay before fencing"),
     Option("pcmk_action_limit", "integer", "1", "maximum parallel actions on the fence device; -1 is unlimited"),
+    Option(
+        KIND_PARAMETER,
+        "choice",
+        None,
+        "what the agent does to a node, which decides whether a fenced node is switched on again",
+        tuple(kind.value for kind in DeviceKind),
+    ),
     *(option for action in _ACTIONS for option in _of_action(action)),
 )
 _NAMES = frozenset({"provides", "stonith-timeout", *(option.name for option in FENCE_OPTIONS)})

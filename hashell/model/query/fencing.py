@@ -17,10 +17,6 @@ if TYPE_CHECKING:
 WATCHDOG_AGENT = "fence_watchdog"
 #: The device that the fencer registers by itself when watchdog fencing is on.
 WATCHDOG_DEVICE = "watchdog"
-#: Agents that only cut a node off from its storage or network, even if `provides=unfencing` is not set.
-FABRIC_AGENTS = frozenset(
-    {"fence_brocade", "fence_cisco_mds", "fence_ifmib", "fence_mpath", "fence_sanbox2", "fence_scsi"}
-)
 #: The agents that fence through an SBD disk, each with the parameter that names the disks.
 SBD_AGENTS = MappingProxyType({"fence_sbd": "devices", "external/sbd": "sbd_device"})
 

@@ -9,27 +9,13 @@ from dataclasses import dataclass, field
 from enum import IntFlag, StrEnum
 
 from hashell.model.agent_metadata import AgentMetadata
-from hashell.model.query.fencing import FABRIC_AGENTS, WATCHDOG_AGENT
+from hashell.model.fence_device_kinds import KIND_PARAMETER, DeviceKind, find_device_kind, is_listed
 from hashell.model.values.durations import interval_ms, ms_to_s
 from hashell.model.values.fence_parameters import delay_base_seconds, parse_host_list, parse_host_map, seconds
 from hashell.stack.stonithd.agent_arguments import agent_action, agent_arguments
 
 FENCING_ACTIONS = ("off", "reboot", "on")
 _LIST_CACHE_SECONDS = 60.0
-#: Agents that switch no power. If they have a `status`, it describes a registration, a message slot or a lease.
-_WITHOUT_SWITCH = FABRIC_AGENTS | {
-    WATCHDOG_AGENT,
-    "external/kdumpcheck",
-    "external/sbd",
-    "fence_compute",
-    "fence_evacuate",
-    "fence_heuristics_ping",
-    "fence_kdump",
-    "fence_lease",
-    "fence_sbd",
-}
-#: Agents whose `reboot` differs from `off` followed by `on`. That of `fence_embedded` leaves the node off by default.
-_OWN_REBOOT = frozenset({"fence_embedded", "fence_ovh"})
 
 
 class Support(IntFlag):
@@ -147,9 +133,12 @@ class Device:
         return self.agent == "fence_legacy" or not self.agent.startswith("fence_")
 
     @property
-    def switches_power(self) -> bool:
-        """Whether the device fences by cutting the power, unlike a fabric device, an SBD disk or a watchdog."""
-        return self.agent not in _WITHOUT_SWITCH and not self.provides_unfencing and not self.unfences
+    def kind(self) -> DeviceKind:
+        """What the device does to a node, as far as the configuration and any metadata show."""
+        if self.provides_unfencing or self.unfences:
+            return DeviceKind.FABRIC
+        declared = self.meta.parameter(KIND_PARAMETER) if self.meta else None
+        return find_device_kind(self.agent, self.params, declared.default if declared else None)
 
     def may_report_power(self, target: str) -> bool:
         """Return whether the device's `status` describes the node, as far as the configuration and any metadata show.
@@ -159,28 +148,43 @@ class Device:
         """
         has_status = self.meta is None or Support.STATUS in self.support
         is_standard = not self._is_plugin and agent_action(self.params, "status") == "status"
-        return has_status and is_standard and (self.host_check() != HostCheck.STATIC or self.names(target))
+        return self.kind.may_switch_power and has_status and is_standard and self._may_cover(target)
+
+    def may_prove_power_loss(self, target: str) -> bool:
+        """Return whether the `status` "off" shows that the node has lost its state.
+
+        Without metadata, an agent that is not in the table may still declare that.
+        """
+        may_declare = self.meta is None and not self.params.get(KIND_PARAMETER) and not is_listed(self.agent)
+        return (self.kind.proves_power_loss or may_declare) and self.may_report_power(target)
+
+    def _may_cover(self, target: str) -> bool:
+        return self.host_check() != HostCheck.STATIC or self.names(target)
 
     def can_power_on(self, target: str) -> bool:
-        """Return whether the device can restore the power of another node."""
+        """Return whether the device can restore the power of another node. That may be unsafe; see `kind`."""
         spec = self.meta.action("on") if self.meta else None
-        covers_target = self.host_check() != HostCheck.STATIC or self.names(target)
-        return spec is not None and not spec.on_target and self.switches_power and covers_target
+        return spec is not None and not spec.on_target and self.kind.may_switch_power and self._may_cover(target)
 
     def splits_reboot(self, target: str) -> bool:
-        """Return whether `off` and a later `on` can replace the agent's `reboot`.
+        """Return whether the agent gets `off` instead of `reboot`, so that the fencer decides about the `on`.
 
-        They cannot if the configuration selects the actions or a power cycle. Every cluster-glue plugin claims both
-        actions, although many can only reset.
+        It does not if the configuration selects the actions or a power cycle. A hypervisor's agent cannot select its
+        own `reboot`, which is `off` and `on` anyway, and resumes a suspended node.
         """
-        if self.meta is None or self._is_plugin or self.agent in _OWN_REBOOT:
+        kind = self.kind
+        if self.meta is None or not self.meta.supports("off") or not self.meta.supports("reboot") or self.unfences:
             return False
         declared = self.meta.parameter("method")
         method = self.params.get("method") or (declared.default if declared else None) or ""
-        is_chosen = bool(self.params.get("pcmk_reboot_action")) or method.lower() == "cycle"
-        is_remapped = any(agent_action(self.params, action) != action for action in FENCING_ACTIONS)
-        has_actions = self.meta.supports("off") and self.meta.supports("reboot") and self.can_power_on(target)
-        return has_actions and not is_chosen and not is_remapped
+        is_cycle, is_chosen = method.lower() == "cycle", bool(self.params.get("pcmk_reboot_action"))
+        if kind is DeviceKind.HYPERVISOR:
+            is_cycle, is_chosen = is_cycle and declared is not None, False
+        if is_cycle or is_chosen or any(agent_action(self.params, action) != action for action in FENCING_ACTIONS):
+            return False
+        if kind is DeviceKind.FABRIC:
+            return True
+        return kind not in (DeviceKind.CYCLE, DeviceKind.RESET) and self.can_power_on(target)
 
     @property
     def has_agent_delay(self) -> bool:

@@ -10,9 +10,10 @@ killed agent can leave a session open on the device, so the call does not start 
 A failure other than a timeout is retried after one second, up to `pcmk_ACTION_retries` attempts, while less than 70 %
 of the timeout has passed. The retry gets the remaining time.
 
-A split reboot runs `off`, and falls back to `reboot` for its last attempt, because some accounts may only reset. Both
-share the reboot's timeout and attempts, so a broken device does not delay the next fencing level. The `on` that follows
-is an optional call. It can hang for as long as a server is broken, so it also yields to monitors and queries.
+A split reboot runs `off`. A power device falls back to `reboot` for its last attempt, because some accounts may only
+reset. Both share the reboot's timeout and attempts, so a broken device does not delay the next fencing level. The `on`
+that follows is an optional call. It can hang for as long as a server is broken, so it also yields to monitors and
+queries.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hashell.model.events import EventId
+from hashell.model.fence_device_kinds import DeviceKind
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentId, AgentJob, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
@@ -68,7 +70,7 @@ class Run:
     is_optional: bool = False  # never retried or logged as a failure
     precedes: Run | None = None  # the delayed action, on any device, before which an optional call must end
     fencing_due: float = math.inf  # when a fencing that has not been requested yet may need the device
-    on_split: Callable[[float], list[Effect]] | None = None  # set while a reboot runs as `off`; called on its success
+    on_split: Done | None = None  # set while a reboot runs as `off`; called on its success
     is_fallback: bool = False  # a split reboot's `off` has failed
     is_skipped: bool = False  # it has become redundant
     is_blocking: bool = False  # an `on` whose grace period has begun
@@ -114,14 +116,14 @@ class RunQueue:
         precedes: Run | None = None,
         fencing_due: float = math.inf,
         while_delayed: Callable[[Run, float], list[Effect]] | None = None,
-        on_split: Callable[[float], list[Effect]] | None = None,
+        on_split: Done | None = None,
     ) -> list[Effect]:
         """Queue an action for a fence device, and call `done(result, now)` once when the action has finished.
 
         The action waits for the longer of `delay` and `yields`, both in seconds. `delay` is a fencing delay. `yields`
         holds back a monitor so that imminent fencing can use the device first. `done` returns any further I/O requests.
         `while_delayed(run, now)` is called at the start of a fencing delay. With `on_split`, a reboot may run as `off`.
-        If that succeeds, `on_split(now)` is called before `done`.
+        If that succeeds, `on_split(result, now)` is called before `done`.
         """
         is_urgent = not is_optional and action != "monitor" and not delay
         effects = self._abandon_optional(device.id, now) if is_urgent else []
@@ -294,7 +296,7 @@ class RunQueue:
         if result.ok and run.action == "reboot":
             run.device.slow_to_fail.discard(run.target)
         if result.ok and run.on_split and not run.is_skipped:
-            effects += run.on_split(now)
+            effects += run.on_split(result, now)
         effects += run.done(result, now)
         return effects + self._advance(run.device.id, now)
 
@@ -302,6 +304,8 @@ class RunQueue:
         """Schedule `reboot` after the failed `off` of a split reboot, unless `off` is repeated or no time is left."""
         if run.is_skipped or result.status in (ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED):
             return []
+        if run.device.kind is not DeviceKind.POWER:
+            return []  # The agent's `reboot` could resume or reconnect the node.
         is_slow = elapsed > _OFF_SHARE * run.timeout
         if not is_slow and result.status not in _FINAL and run.tries + 1 < run.device.retries("reboot"):
             return []

@@ -1,7 +1,8 @@
 """Runs actions on this node's fence devices, for clients and for fencers that coordinate fencing. No I/O.
 
 If no device is named, the capable ones are tried by descending priority until one succeeds. For `on`, every unfencing
-device must succeed too. A power device runs a reboot as `off`, and leaves the `on` to `power_on.py`.
+device must succeed too. Most devices run a reboot as `off`, and leave the `on` to `power_on.py`. So does the
+`on` step of a level's reboot if it could resume or reconnect the node, whichever fencer coordinates it.
 
 A queued action is skipped if its target has been fenced meanwhile. It still runs if an earlier device of the same
 topology level has already run. See docs/protocols/daemons.md 5.1 to 5.3.
@@ -18,6 +19,7 @@ from functools import partial
 
 from lxml import etree
 
+from hashell.model.fence_device_kinds import DeviceKind, has_destroyed_state
 from hashell.model.query.fencing import SBD_AGENTS
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import replace_invalid_xml
@@ -66,6 +68,8 @@ class Execution:
         self._history = history
         self._table = table
         self._redundancy = redundancy
+        # By target and device: the last operation whose `off` on this node has destroyed the target's state.
+        self._destroyed: dict[tuple[str, str], str] = {}
 
     def query(self, command: etree._Element, at: InputContext, send: Send) -> list[Effect]:
         """Reply to the coordinating fencer with the local devices that can perform its fencing operation."""
@@ -171,6 +175,8 @@ class Execution:
             then = _advance_time(at, now)
             if op is not None and result.ok and action != "on":
                 self._power.note_switched(target, op.id)
+                if has_destroyed_state(device.kind, result.stdout):
+                    self._destroyed[target.lower(), device.id] = op.id
             whole = action != "on" and not command.get("st_device_id")
             if op is not None and whole and result.ok and result.reason != ALREADY_FENCED.reason:
                 self._redundancy.fenced(op, now, member=self.is_member(target))
@@ -187,10 +193,20 @@ class Execution:
                 return log + self._try_devices(command, op, rest, then, send)
             return log + send(messages.execution_reply(command, device.id, _outcome(result), result.stdout))
 
-        def switch_on_later(now: float) -> list[Effect]:
+        def switch_on_later(is_safe: bool, now: float) -> list[Effect]:
             reboot = op or FenceOp(command.get("st_remote_op") or at.fresh, target, action, "")
             wall = _advance_time(at, now).wall
-            return self._power_ons.begin(reboot, device.id, self._table.local, timeout, wall)
+            return self._power_ons.begin(reboot, device.id, self._table.local, timeout, wall, is_safe=is_safe)
+
+        def finish_reboot(off: FenceResult, now: float) -> list[Effect]:
+            if device.kind is DeviceKind.FABRIC:
+                return []
+            return switch_on_later(has_destroyed_state(device.kind, off.stdout), now)
+
+        timeout = device.timeout(action) or _timeout(command)
+        if action == "on" and op is not None and op.action == "reboot" and _may_revive(device):
+            is_safe = self._destroyed.get((target.lower(), device.id)) == op.id
+            return switch_on_later(is_safe, at.now) + send(messages.execution_reply(command, device.id, SUCCESS))
 
         # With SBD_STARTMODE=clean, a message in the node's slot would also prevent its next start.
         if self._is_sbd_stopped(device, action, target):
@@ -198,7 +214,6 @@ class Execution:
 
         # A node that has switched itself off could not run the `on`.
         is_split = action == "reboot" and target.lower() != self._table.local.lower() and device.splits_reboot(target)
-        timeout = device.timeout(action) or _timeout(command)
         requested = integer_of(command, "st_delay")
         # One power supply may be off already, so a pending operation is completed even if its target has returned.
         # After its end, no `on` would follow. Release 1.0.0 signals a continuation only by disabling the delay.
@@ -219,7 +234,7 @@ class Execution:
             )
             if action != "on"
             else None,
-            on_split=switch_on_later if is_split else None,
+            on_split=finish_reboot if is_split else None,
         )
 
     def _is_sbd_stopped(self, device: Device, action: str, target: str) -> bool:
@@ -234,6 +249,11 @@ class Execution:
     def is_member(self, node: str) -> bool:
         """Return whether the node is a cluster node, as opposed to a remote or unknown one."""
         return bool(self._nodes.cluster_id(node))
+
+
+def _may_revive(device: Device) -> bool:
+    """Return whether an `on` after a successful `off` could resume or reconnect a node with its old state."""
+    return not device.kind.proves_power_loss and device.kind is not DeviceKind.INDIRECT
 
 
 def _timeout(command: etree._Element) -> int:
@@ -284,7 +304,7 @@ def device_list(
                     child = etree.SubElement(item, "st_device_action", id=other)
                     _action_details(child, device, other, target)
                     _mark(child, not target or permitted(device, other))
-                if target and device.can_power_on(target):
+                if target and device.can_power_on(target) and not _may_revive(device):
                     item.set(messages.POWER_ON, "true")
         if not target:
             attributes = etree.SubElement(item, "attributes")

@@ -5,11 +5,14 @@ outstanding `on`, and sends its records with its greetings, which Pacemaker and 
 time, the runner, executes the `on`. After a failure, or when the runner leaves, the first claim that CPG delivers
 selects the next runner. A record ends when the `on` succeeds, the node returns, or a later fencing supersedes it.
 
+If the node's old state may have survived the `off`, the `on` is withheld: its record is only reported as a problem.
+
 An `on` must not undo a later `off`. Between the `off` actions of two power supplies, it would even keep a fenced node
 running. Therefore:
 
 - No `on` starts while an operation on its node is open, and a new operation kills the agent.
-- A fencer that may have missed an operation waits until it has quorum and has heard from the peers that joined.
+- A fencer that may have missed an operation waits until no other partition can have quorum, and until it has heard
+  from the peers that joined.
 
 See docs/protocols/daemons.md 5.3.
 """
@@ -32,7 +35,7 @@ from hashell.stack.stonithd.device_registry import DeviceTable
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED, TARGET_REJOINED
-from hashell.stack.wire.stonithd.messages import POWER_ON, POWER_ON_ENDED
+from hashell.stack.wire.stonithd.messages import POWER_ON, POWER_ON_ENDED, POWER_ON_WITHHELD
 from hashell.stack.wire.stonithd.operation import FenceOp
 
 RETRY_TIMER, OVERDUE_TIMER = "on-retry", "on-overdue"
@@ -56,7 +59,7 @@ class SavePowerOns(Effect):
 
 @dataclass
 class PowerOn:
-    """An outstanding `on` of one fence device. The fields up to `reason` are shared with the peers."""
+    """An outstanding `on` of one fence device. The fields up to `is_withheld` are shared with the peers."""
 
     operation: str  #: the id of the reboot
     target: str
@@ -67,6 +70,8 @@ class PowerOn:
     version: int = 0  #: grows with each claim and failure
     failures: int = 0
     reason: str = ""  #: of the latest failure
+    is_checked: bool = True  #: false if it is from release 1.5.0, which ignores whether the state has survived
+    is_withheld: bool = False
     is_first: bool = False  # this node continues the reboot without a break, which needs no quorum
     is_running: bool = False
     is_timed: bool = False  # the timer for `is_overdue` has been set
@@ -79,11 +84,15 @@ class PowerOn:
 
     @property
     def fault(self) -> Fault:
+        if self.is_withheld:
+            return Fault(FaultId.LEFT_OFF, self.target, self.device)
         return Fault(FaultId.POWER_ON, self.target, self.device)
 
     def to_xml(self) -> etree._Element:
         names = ("operation", "target", "device", "timeout", "since", "runner", "version", "failures", "reason")
-        return etree.Element(POWER_ON, {name: replace_invalid_xml(str(getattr(self, name))) for name in names})
+        values = {name: replace_invalid_xml(str(getattr(self, name))) for name in names}
+        values["checked"] = str(int(self.is_checked))
+        return etree.Element(POWER_ON_WITHHELD if self.is_withheld else POWER_ON, values)
 
     @classmethod
     def from_xml(cls, element: etree._Element) -> PowerOn:
@@ -97,6 +106,8 @@ class PowerOn:
             version=integer_of(element, "version"),
             failures=max(0, integer_of(element, "failures")),
             reason=element.get("reason", ""),
+            is_checked=element.get("checked") == "1",
+            is_withheld=element.tag == POWER_ON_WITHHELD,
         )
 
 
@@ -115,21 +126,28 @@ class PowerOns:
 
     def is_outstanding(self, target: str) -> bool:
         """Return whether a fencer may be switching the node on."""
-        return bool(self._find(target))
+        return any(not record.is_withheld for record in self._find(target))
 
-    def begin(self, op: FenceOp, device: str, runner: str, timeout: int, wall: float) -> list[Effect]:
-        """Record that the reboot `op` has switched its target off with a device, and that `runner` is to run `on`."""
+    def begin(
+        self, op: FenceOp, device: str, runner: str, timeout: int, wall: float, *, is_safe: bool = True
+    ) -> list[Effect]:
+        """Record that the reboot `op` has switched its target off with a device, and that `runner` is to run `on`.
+
+        Unless `is_safe`, the `on` is withheld.
+        """
         later = (other for other in self._history.newest_first(op.target) if other.sequence > op.sequence > 0)
         if any(self._supersedes(other) for other in later):
             return []
         record = PowerOn(op.id, op.target, device, timeout, int(wall), runner, is_first=runner == self._local)
+        if not is_safe:
+            record = replace(record, runner="", is_first=False, is_withheld=True)
         self._ended.pop(record.id, None)
         return [*self._add(record), *self._publish()]
 
     def restore(self, saved: etree._Element) -> list[Effect]:
         """Resume the records that the previous fencer process has saved."""
         self._ended = dict.fromkeys(element.get("id", "") for element in saved.iterfind(POWER_ON_ENDED))
-        records = (replace(PowerOn.from_xml(element), runner="") for element in saved.iterfind(POWER_ON))
+        records = (replace(record, runner="") for record in _read_records(saved))
         return [effect for record in records for effect in self._add(record)]
 
     def add_records(self, parent: etree._Element) -> etree._Element:
@@ -145,8 +163,8 @@ class PowerOns:
         effects: list[Effect] = []
         for element in greeting.iterfind(POWER_ON_ENDED):
             effects += self._end(element.get("id", ""))
-        for element in greeting.iterfind(POWER_ON):
-            effects += self._merge(PowerOn.from_xml(element))
+        for record in _read_records(greeting):
+            effects += self._merge(record)
         self.note_heard(sender)
         return [*effects, self._save()] if effects else []
 
@@ -197,7 +215,7 @@ class PowerOns:
 
     def handle_retry_timer(self, ident: str, now: float) -> list[Effect]:
         """Claim the next attempt, if no fencer is at work and this one can run the device."""
-        if (record := self._records.get(ident)) is None:
+        if (record := self._records.get(ident)) is None or record.is_withheld:
             return []
         effects: list[Effect] = [SetTimer(f"{RETRY_TIMER}:{ident}", _FIRST_PAUSE)]
         if record.runner not in self._members and self._can_run(record) and not self._is_being_fenced(record):
@@ -216,7 +234,7 @@ class PowerOns:
     def advance(self, now: float) -> list[Effect]:
         """Start the `on` actions that are this fencer's to run and need not wait any longer."""
         effects: list[Effect] = []
-        for record in list(self._records.values()):
+        for record in [record for record in self._records.values() if not record.is_withheld]:
             if not record.is_timed and not self._is_open(record.operation):
                 record.is_timed = True
                 effects.append(SetTimer(f"{OVERDUE_TIMER}:{record.id}", _OVERDUE))
@@ -262,13 +280,22 @@ class PowerOns:
         """Return whether this fencer would know of a later fencing of the record's node."""
         if record.is_first:
             return True
-        present = {name.lower() for name in (*self._members, record.target)}
-        is_complete = all(name in present for name in self._nodes.by_name if self._nodes.cluster_id(name))
-        return (self._quorate or is_complete) and not record.unheard
+        return (self._quorate or not self._may_have_rival()) and not record.unheard
+
+    def _may_have_rival(self) -> bool:
+        """Return whether the absent nodes that have not been switched off are enough for a quorum of their own.
+
+        If they are not, the cluster may regain its quorum only through an `on`.
+        """
+        nodes = {name for name in self._nodes.by_name if self._nodes.cluster_id(name)}
+        known = {name.lower() for name in (*self._members, *(record.target for record in self._records.values()))}
+        return 2 * len(nodes - known) >= len(nodes) > 0
 
     def _can_run(self, record: PowerOn) -> bool:
         device = self._table.devices.get(record.device)
-        return device is not None and device.can_power_on(record.target) and self._is_informed(record)
+        if device is None or not device.can_power_on(record.target):
+            return False
+        return (record.is_checked or device.kind.proves_power_loss) and self._is_informed(record)
 
     # --- changes
 
@@ -276,6 +303,8 @@ class PowerOns:
         replaced = [old for old in self._find(record.target) if old.device == record.device and old.id != record.id]
         effects = [effect for old in replaced for effect in self._end(old.id)]
         self._records[record.id] = record
+        if record.is_withheld:
+            return [*effects, _log_withheld(record)]
         effects.append(SetTimer(f"{RETRY_TIMER}:{record.id}", _FIRST_PAUSE))
         return effects + ([_log_problem(record)] if record.failures else [])
 
@@ -356,7 +385,10 @@ class PowerOns:
         if (record := self._records.pop(ident, None)) is None:
             return []
         effects: list[Effect] = [CancelTimer(f"{kind}:{ident}") for kind in (RETRY_TIMER, OVERDUE_TIMER)]
-        if record.failures or record.is_overdue:
+        if record.is_withheld:
+            text = f"{record.target} is no longer reported as left off by fence device {record.device}"
+            effects.append(LogLine("info", text, fault=record.fault.end()))
+        elif record.failures or record.is_overdue:
             text = f"the attempts to switch {record.target} on with fence device {record.device} have ended"
             effects.append(LogLine("notice", text, fault=record.fault.end()))
         return effects
@@ -368,6 +400,10 @@ class PowerOns:
         return [self._save(), SendPeer(self.add_records(self._build_greeting()))]
 
 
+def _read_records(parent: etree._Element) -> list[PowerOn]:
+    return [PowerOn.from_xml(element) for element in parent.iterchildren(POWER_ON, POWER_ON_WITHHELD)]
+
+
 def _compute_pause(record: PowerOn) -> float:
     doublings = min(max(record.failures - 1, 0), 10)
     return min(_FIRST_PAUSE * (1 << doublings), _LONGEST_PAUSE)
@@ -376,4 +412,9 @@ def _compute_pause(record: PowerOn) -> float:
 def _log_problem(record: PowerOn) -> LogLine:
     cause = record.reason or f"no confirmation within {_OVERDUE:g} s"
     text = f"fence device {record.device} has not switched {record.target} on again ({cause})"
+    return LogLine("warning", text, fault=record.fault)
+
+
+def _log_withheld(record: PowerOn) -> LogLine:
+    text = f"fence device {record.device} has not proved that {record.target} has lost its old state"
     return LogLine("warning", text, fault=record.fault)

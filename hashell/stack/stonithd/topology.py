@@ -83,21 +83,28 @@ class Topology:
         return {}
 
 
-def list_power_levels(
-    levels: Mapping[int, list[str]], devices: Mapping[str, Device], target: str
-) -> list[list[Device]]:
-    """Return the sets of devices whose unanimous answer "off" shows that a node is off.
+@dataclass(frozen=True)
+class PowerLevel:
+    """The devices of one fencing level that report a node's power state."""
 
-    `levels` is the node's topology, and `devices` are those that the asking node may use. A set consists of the power
-    devices of one level. There is none for a level with a device that is unavailable, or that switches power without
-    reporting it. Without a topology, any device suffices to fence the node, so each is a level of its own.
+    devices: list[Device]
+    is_proof: bool  #: their unanimous "off" shows that the node has lost its state; otherwise only an "on" counts
+
+
+def list_power_levels(levels: Mapping[int, list[str]], devices: Mapping[str, Device], target: str) -> list[PowerLevel]:
+    """Return the levels that can report a node's power state, in their order.
+
+    `levels` is the node's topology, and `devices` are those that the asking node may use. A level is no proof if one of
+    its devices is unavailable, or may switch power without proving its loss. Without a topology, any device suffices to
+    fence the node, so each is a level of its own.
     """
     found = []
     for ids in levels.values() or [[ident] for ident in devices]:
-        if all(ident in devices for ident in ids):
-            switches = [devices[ident] for ident in ids if devices[ident].switches_power]
-            if switches and all(device.may_report_power(target) for device in switches):
-                found.append(switches)
+        available = [devices[ident] for ident in ids if ident in devices]
+        switches = [device for device in available if device.kind.may_switch_power]
+        is_proof = len(available) == len(ids) and all(device.may_prove_power_loss(target) for device in switches)
+        if reporting := [device for device in switches if device.may_report_power(target)]:
+            found.append(PowerLevel(reporting, is_proof))
     return found
 
 

@@ -8,6 +8,9 @@ from hashell.model.faults import FaultId
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
 
+#: The faults that every fencer reports about a fenced node.
+_OF_FENCED_NODE = (FaultId.POWER_ON, FaultId.LEFT_OFF)
+
 
 def describe_faults(board: Board, *, notices: bool) -> Iterator[Problem]:
     """Yield a message for each active fault that is a notice, or else for each that is a problem.
@@ -18,14 +21,15 @@ def describe_faults(board: Board, *, notices: bool) -> Iterator[Problem]:
     flapping = {fault.subject: fault for fault in board.faults if fault.id == FaultId.FLAPPING}
     # A fencer does not see a remote node return, so the node's state decides.
     offline = {node.name for node in board.nodes if node.state == "offline"}
-    off = {fault.subject: fault for fault in board.faults if fault.id == FaultId.POWER_ON and fault.subject in offline}
+    # The advice for a node that is left off comes last, so that it replaces the one to switch the node on.
+    off = {fault.subject: fault for id in _OF_FENCED_NODE for fault in board.faults if fault.id == id}
     for fault in board.faults:
         kind = known.get(fault.id, FaultId.RECURRING)  # a newer release may have more types
-        node = fault.subject if kind in (FaultId.FLAPPING, FaultId.POWER_ON) else fault.node
+        node = fault.subject if kind in (FaultId.FLAPPING, *_OF_FENCED_NODE) else fault.node
         # All peers report a flapping node, and it reports its own losses of quorum. One message is enough.
         if kind in (FaultId.FLAPPING, FaultId.QUORUM_LOSSES) and flapping.get(node, fault) is not fault:
             continue
-        if kind is FaultId.POWER_ON and off.get(node) is not fault:
+        if kind in _OF_FENCED_NODE and (node not in offline or off[node] is not fault):
             continue
         if kind.is_notice == notices:
             summary, command = (text.format(node=node, subject=fault.subject) for text in (kind.summary, kind.command))

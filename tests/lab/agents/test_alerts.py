@@ -21,6 +21,7 @@ case "$A" in
 metadata) cat <<M
 <?xml version="1.0"?><resource-agent name="fence_fake" shortdesc="x"><longdesc>x</longdesc><parameters>
 <parameter name="plug"><content type="string"/></parameter><parameter name="action"><content type="string"/></parameter>
+<parameter name="hashell_device_kind"><content type="string" default="power"/></parameter>
 </parameters><actions><action name="on" automatic="0"/><action name="off"/><action name="reboot"/>
 <action name="list"/><action name="monitor"/><action name="metadata"/></actions></resource-agent>
 M

@@ -9,6 +9,7 @@ if [[ $given$* == *metadata* ]]; then
 <parameter name="action"><content type="string" default="reboot"/></parameter>
 <parameter name="plug"><content type="string"/></parameter><parameter name="dev"><content type="string"/></parameter>
 <parameter name="method"><content type="string" default="cycle"/></parameter>
+<parameter name="hashell_device_kind"><content type="string" default="power"/></parameter>
 </parameters><actions><action name="on"/><action name="off"/><action name="reboot"/><action name="status"/>
 <action name="list"/><action name="monitor"/><action name="metadata"/></actions></resource-agent>
 M

@@ -61,6 +61,7 @@ def agent_metadata(agent: str) -> str:
         name=agent,
     )
     root[0].append(E.parameter(E.content(type="string", default="cycle"), name="method"))  # one call, as in Pacemaker
+    root[0].append(E.parameter(E.content(type="string", default="power"), name="hashell_device_kind"))
     if on is not None:
         root[1].append(E.action(name="on", **on))
     return etree.tostring(root, encoding="unicode")

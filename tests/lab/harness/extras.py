@@ -131,6 +131,12 @@ def ipmi_layer() -> Path:
     return _layer("ipmi", ("fence-agents-ipmilan", "ipmitool", "openipmi"))
 
 
+def virsh_layer() -> Path:
+    """Return a layer with `fence_virsh`, and with what it needs on a hypervisor."""
+    libvirt = ("libvirt-daemon", "libvirt-daemon-driver-qemu", "libvirt-clients", "qemu-system-x86")
+    return _layer("virsh", ("fence-agents-virsh", "openssh-client", "openssh-server", *libvirt))
+
+
 def bare_layer() -> Path:
     """Return a layer without cluster packages, and with those that the administrator's guide names."""
     return _layer("bare", _GUIDE_PACKAGES, _CLUSTER_PACKAGES)

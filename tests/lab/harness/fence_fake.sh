@@ -17,6 +17,7 @@ if [ "$action" = metadata ]; then
 <parameter name="action"><content type="string" default="reboot"/></parameter>
 <parameter name="port"><content type="string"/></parameter><parameter name="dev"><content type="string"/></parameter>
 <parameter name="method"><content type="string" default="cycle"/></parameter>
+<parameter name="hashell_device_kind"><content type="string" default="power"/></parameter>
 </parameters><actions>$on<action name="off"/>$reboot<action name="status"/><action name="monitor"/>
 <action name="metadata"/></actions></resource-agent>
 M

@@ -32,7 +32,9 @@ case $action in
 metadata) cat <<M
 <?xml version="1.0"?><resource-agent name="fence_lab" shortdesc="x"><longdesc>x</longdesc><parameters>
 <parameter name="action"><content type="string" default="reboot"/></parameter>
-<parameter name="port"><content type="string"/></parameter></parameters>
+<parameter name="port"><content type="string"/></parameter>
+<parameter name="hashell_device_kind"><content type="string" default="power"/></parameter>
+</parameters>
 <actions><action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/>
 <action name="metadata"/></actions></resource-agent>
 M

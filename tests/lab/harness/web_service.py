@@ -417,6 +417,7 @@ metadata) cat <<'END'
 <shortdesc lang="en">Action</shortdesc></parameter>
 <parameter name="port" unique="0" required="0"><getopt mixed="-n"/><content type="string"/>
 <shortdesc lang="en">Host</shortdesc></parameter>
+<parameter name="hashell_device_kind"><content type="string" default="power"/></parameter>
 </parameters>
 <actions><action name="on" automatic="0"/><action name="off"/><action name="reboot"/><action name="status"/>
 <action name="monitor"/><action name="metadata"/><action name="list"/></actions></resource-agent>

@@ -35,8 +35,10 @@ from hashell.stack.stonithd.state_machine import Fencer
 GOOD = FenceResult(0, ExecStatus.DONE)
 BAD = FenceResult(1, ExecStatus.ERROR, "agent says no")
 
-META = """<resource-agent name="fence_x"><parameters><parameter name="plug"/></parameters><actions>{}</actions>
+#: The metadata of an agent that does not declare its kind, and of a power switch's.
+PLAIN_META = """<resource-agent name="fence_x"><parameters><parameter name="plug"/></parameters><actions>{}</actions>
 </resource-agent>"""
+META = PLAIN_META.replace("</parameters>", '<parameter name="hashell_device_kind" default="power"/></parameters>')
 ALL = ("on", "off", "reboot", "status", "list", "monitor", "metadata")
 
 #: A command of a client: operation, options, data.
@@ -46,8 +48,9 @@ CALL = '<stonith_command t="stonith-ng" st_op="{}" st_callid="3" st_callopt="{}"
 Behaviour = Callable[[str, dict[str, str]], tuple[float, FenceResult] | None]
 
 
-def metadata(*actions: str) -> AgentMetadata:
-    return parse_metadata(META.format("".join(f'<action name="{a}"/>' for a in actions or ALL)), "fence_x")
+def metadata(*actions: str, is_power: bool = True) -> AgentMetadata:
+    text = META if is_power else PLAIN_META
+    return parse_metadata(text.format("".join(f'<action name="{a}"/>' for a in actions or ALL)), "fence_x")
 
 
 def status(element: etree._Element) -> tuple[str | None, str | None]:
@@ -126,7 +129,7 @@ class Bus:
                 cancelled = FenceResult(1, ExecStatus.CANCELLED)
                 self.call(0.0, node, lambda core: core.agent_ended(run, cancelled, self.at()))
             case FetchMetadata(agent):
-                meta = self.metadata.get(agent.type, metadata())
+                meta = self.metadata.get(agent.type, metadata(is_power=agent.type == "fence_x"))
                 self.call(0.01, node, lambda core: core.metadata(agent, meta, self.at()))
             case SetTimer(name, seconds):
                 self._forget(node, name)

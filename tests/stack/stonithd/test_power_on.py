@@ -114,7 +114,12 @@ def test_reboot_succeeds_without_waiting_for_the_power(on: tuple[float, FenceRes
     [
         ("fence_sbd", {}, "reboot"),
         ("fence_kdump", {}, "reboot"),
-        ("fence_scsi", {}, "reboot"),
+        ("fence_scsi", {}, "off"),
+        ("fence_aws_vpc_net", {}, "off"),
+        ("fence_azure_arm", {"network_fencing": "1"}, "off"),
+        ("fence_xvm", {}, "reboot"),
+        ("external/ipmi", {}, "reboot"),
+        ("fence_site", {"pcmk_reboot_action": "reboot"}, "reboot"),
         ("fence_fabric", {}, "reboot"),
         ("fence_embedded", {}, "reboot"),
         ("external/ssh", {}, "reboot"),
@@ -348,18 +353,32 @@ def test_node_that_was_cut_off_does_not_undo_the_majoritys_off(evidence: str) ->
     assert site.list_calls(since) == ["A off"] and not site.faults
 
 
-def test_retries_pause_without_quorum() -> None:
+def test_retries_pause_while_another_partition_may_have_quorum() -> None:
     site = Site(5)
     site.agents["on"] = (1.0, BAD)
     site.request()
     del site.agents["on"]
-    site.kill("n3")
-    site.kill("n4")
-    site.lose_quorum("n1", "n2")
+    for node in ("n2", "n3", "n4"):
+        site.kill(node)
+    site.lose_quorum("n1")
     since = site.now
     site.wait(600)
     assert not site.list_calls(since) and site.faults
     site.join("n3", Process("new"))
+    site.wait(30)
+    assert site.list_calls(since) == ["A on"]
+
+
+@pytest.mark.parametrize(("count", "absent"), [(3, ["n2"]), (4, ["n3"]), (5, ["n3", "n4"])])
+def test_failed_on_is_retried_without_quorum_if_the_node_would_restore_it(count: int, absent: list[str]) -> None:
+    site = Site(count)
+    site.agents["on"] = (1.0, BAD)
+    site.request()
+    del site.agents["on"]
+    for node in absent:
+        site.kill(node)
+    site.lose_quorum(*site.alive)
+    since = site.now
     site.wait(30)
     assert site.list_calls(since) == ["A on"]
 

@@ -82,7 +82,13 @@ STATES = [
     ("", {"A": "says=error"}, None),
     ("", {"A": "says=hang"}, None),
     ("", {"A": "says=error,off"}, False),
-    ("", {"A": "says=on", "B": "says=off"}, False),
+    # An "on" overrules the "off" of a later level, or without a topology of any other device
+    ("", {"A": "says=on", "B": "says=off"}, True),
+    ("", {"A": "says=off", "B": "says=on takes=0.8"}, True),
+    ("A B", {"A": "says=on takes=0.8", "B": "says=off"}, True),
+    ("A B", {"A": "says=on agent=fence_virsh", "B": "says=off"}, True),
+    ("AC B", {"A": "says=off", "B": "says=off", "C": "says=on"}, True),
+    ("", {"A": "says=off takes=0.8", "B": "says=off"}, False),
     ("A B", {"A": "says=off", "B": "says=on"}, False),
     ("A B", {"A": "says=hang", "B": "says=off"}, False),
     ("A B", {"A": "says=hang", "B": "says=on,off"}, False),
@@ -96,6 +102,13 @@ STATES = [
     ("AB", {"A": "says=off,error", "B": "says=error,off"}, None),
     ("AB", {"A": "says=off", "B": "says=off agent=fence_blind"}, None),
     ("AB", {"A": "says=off", "B": "says=off agent=fence_unreadable"}, None),
+    # An "off" that proves nothing
+    ("", {"A": "says=off agent=fence_ipmilan"}, False),
+    ("", {"A": "says=off agent=fence_virsh"}, None),
+    ("", {"A": "says=off agent=fence_virsh hashell_device_kind=power"}, False),
+    ("", {"A": "says=off agent=fence_site"}, None),
+    ("A B", {"A": "says=error", "B": "says=off agent=fence_crosslink"}, None),
+    ("AB", {"A": "says=off", "B": "says=off agent=fence_virsh"}, None),
     # Devices that switch no power
     ("", {"A": "says=off agent=fence_scsi"}, None),
     ("", {"A": "says=off agent=fence_sbd"}, None),
@@ -152,8 +165,17 @@ def test_the_query_names_the_outlet_from_the_host_map():
     assert site.query() is False and [given["plug"] for _, given in site.runs] == ["7"]
 
 
-def test_a_client_does_not_wait_for_a_hanging_device_once_a_level_is_off():
-    assert Site("A", "B", A="says=hang", B="says=off").query(0.5) is False
+def test_a_client_waits_only_briefly_for_an_earlier_level_and_not_for_a_later_one():
+    assert Site("A", "B", A="says=hang", B="says=off").query(1.1) is False
+    assert Site("A", "B", A="says=off", B="says=hang").query(0.2) is False
+
+
+def test_a_device_that_is_known_to_be_slow_gets_the_time_to_contradict():
+    site = Site("A", "B", A="says=on takes=4", B="says=off")
+    site.ask(site.tool, CALL.format("st_execute", 0, '<st_calldata><x st_device_id="A"/></st_calldata>'))
+    site.run()
+    site.result(site.tool)
+    assert site.query() is True
 
 
 def test_a_node_that_is_being_fenced_has_no_power_state():
@@ -252,7 +274,7 @@ def test_an_earlier_query_that_hangs_is_killed_when_the_delay_ends():
     assert (site.time_fencing(), site.kills) == (10, 1)
 
 
-@pytest.mark.parametrize(("says", "when", "kills"), [("says=on takes=2", 2, 0), ("says=hang", 3.1, 1)])
+@pytest.mark.parametrize(("says", "when", "kills"), [("says=error takes=2", 2, 0), ("says=hang", 4, 1)])
 def test_a_query_in_progress_gets_a_moment_to_finish_when_another_level_ends_the_delay(says, when, kills):
     site = Site("A", "B", A=f"{says} {DELAY}", B="says=off")
     assert (site.time_fencing(), site.kills) == (when, kills)

@@ -13,7 +13,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from tests.status.clusters import cluster
 
 
-@pytest.mark.parametrize("id", [*(each for each in FaultId if each is not FaultId.POWER_ON), "of-a-newer-release"])
+@pytest.mark.parametrize("id", [*sorted({*FaultId} - {FaultId.POWER_ON, FaultId.LEFT_OFF}), "of-a-newer-release"])
 def test_a_fault_is_shown_once_and_never_as_severe(id: str) -> None:
     fault = ActiveFault(id, "node2", 1000, "the {cause}")
     faults = parse_faults("node2", format_faults([fault]) or "")
@@ -40,6 +40,14 @@ def test_a_node_that_stays_off_is_one_problem_until_it_is_back(is_back: bool) ->
     nodes = tuple(node if is_back or node.name != "node3" else replace(node, state="offline") for node in board.nodes)
     shown = [(each.node, each.remedy) for each in problems_of(replace(board, nodes=nodes)) if each.since == 1000]
     assert shown == ([] if is_back else [("node3", "node clearstate node3")])
+
+
+def test_a_node_that_must_not_be_resumed_gets_no_advice_to_switch_it_on() -> None:
+    faults = tuple(ActiveFault(id, "node3", 1000, id.value, "node1") for id in (FaultId.LEFT_OFF, FaultId.POWER_ON))
+    board = build_board(cluster(), DaemonState(faults=faults))
+    nodes = tuple(replace(node, state="offline") if node.name == "node3" else node for node in board.nodes)
+    (shown,) = (each for each in problems_of(replace(board, nodes=nodes)) if each.since == 1000)
+    assert shown.node == "node3" and FaultId.LEFT_OFF.value in shown.text
 
 
 @pytest.mark.parametrize("value", ["", "{}", "7", "[[]]", '[["a", "b", "c", "d"]]', '[["a", "b", -1, "d"]]'])

@@ -31,6 +31,7 @@ ELSEWHERE = [
         "lab/fencing/test_start_alone.py::test_advice_for_a_dead_peer_and_fence_device_survives_another_outage",
     ),
     ("faults.POWER_ON: node clearstate", "lab/fencing/test_dead_server.py::test_remedy_leaves_the_server_off"),
+    ("faults.LEFT_OFF: node clearstate", "lab/fencing/test_saved_guest.py::test_confirmation_ends_the_problem"),
     ("absent_nodes.advise_on_wait: cluster unblock", _UNBLOCK),
     ("fencing_problems.report_pending_fencing: cluster unblock", _UNBLOCK),
     ("start_alone.list_start_alone_notices: cluster unblock", _UNBLOCK),

@@ -41,6 +41,8 @@ DISARMED = "hashell-disarmed"
 CONTINUES = "hashell-continues"
 #: In a greeting: the element for an outstanding `on` of a reboot. On a device in a query reply: the sender can run one.
 POWER_ON = "hashell-power-on"
+#: In a greeting: the element for an `on` that no fencer may run. Release 1.5.0 would run it if it were a `POWER_ON`.
+POWER_ON_WITHHELD = "hashell-power-on-withheld"
 #: In a greeting: the element for such an `on` that has succeeded or is no longer wanted.
 POWER_ON_ENDED = "hashell-power-on-ended"
 # In the reply to `st_power_state`: "on" or "off". It is missing if the state is unknown.

@@ -331,7 +331,7 @@ class CombinedScenario(ClusterScenario):
         overdue = [waits.pop(name) for name in list(waits) if self.cluster.now - waits[name] > COMMIT_SECONDS]
         if overdue or ((fault := self.cluster.faults.pop(FaultId.REPLICA_LIST, None)) and not fault.is_over):
             for node in self.cluster.nodes.values():
-                node.machine.disk.resume()
+                node.machine.disk.repair()
 
     def _confirm_unguarded(self, cib: etree._Element) -> None:
         """Confirm the loss of each node that died before its watchdog was armed, which no node can fence."""

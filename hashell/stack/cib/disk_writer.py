@@ -16,6 +16,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.internal_errors import report_task_failure
 from hashell.stack.process_setup import log_level
 
@@ -24,7 +25,7 @@ RETRY_SECONDS = 5.0
 #: Seconds after which an unfinished write is reported as stalled.
 STALL_SECONDS = 10
 #: Seconds after which an unwritten CIB is saved in the snapshot. Peers rely on this node's memory after 2 s.
-_SNAPSHOT_SECONDS = 0.5
+SNAPSHOT_SECONDS = 0.5
 _SEVERITY = {Severity.ERROR: "error", Severity.WARNING: "warning", Severity.NOTE: "notice"}
 _LISTING_SECONDS = 0.5
 
@@ -36,6 +37,7 @@ class DiskWriter:
 
     A failed write, for example to a full disk, is retried every `retry` seconds without waiting for another change.
     `on_result(serial, error)` is called after each attempt. While the disk is behind, `snapshot` holds the newest CIB.
+    `on_snapshot(term)` gets the term of that CIB, or None once the snapshot is gone.
     """
 
     def __init__(
@@ -44,13 +46,16 @@ class DiskWriter:
         retry: float = RETRY_SECONDS,
         on_result: Callable[[int, str], None] = lambda serial, error: None,
         snapshot: Snapshot | None = None,
+        on_snapshot: Callable[[int | None], None] = lambda term: None,
     ) -> None:
+        self._on_snapshot = on_snapshot
         self._snapshot = snapshot
         self._snapshot_timer: asyncio.TimerHandle | None = None
         self._unwritten: etree._Element | None = None
         self._on_result = on_result
         self._serial = 0
-        self._markers = {"is_provisional": False}
+        self._is_provisional = False
+        self._revocations: TicketRecords | None = None
         self._discarded: list[etree._Element] = []
         self._storage = storage
         self._retry = retry
@@ -95,14 +100,14 @@ class DiskWriter:
         serial: int = 0,
         *,
         is_provisional: bool = False,
-        has_changed_tickets: bool = False,
+        revocations: TicketRecords | None = None,
     ) -> None:
         self._waiting = self._unwritten = document
         self._serial = serial
-        self._markers = {"is_provisional": is_provisional, "has_changed_tickets": has_changed_tickets}
+        self._is_provisional, self._revocations = is_provisional, revocations
         self._wake.set()
         if self._snapshot_timer is None:
-            self._snapshot_timer = asyncio.get_running_loop().call_later(_SNAPSHOT_SECONDS, self._update_snapshot)
+            self._snapshot_timer = asyncio.get_running_loop().call_later(SNAPSHOT_SECONDS, self._update_snapshot)
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._work())
             self._task.add_done_callback(report_task_failure)
@@ -117,7 +122,8 @@ class DiskWriter:
         if self._unwritten is None:
             self._snapshot.delete()
         else:
-            self._snapshot.save(self._unwritten, **self._markers)
+            self._snapshot.save(self._unwritten, is_provisional=self._is_provisional)
+            self._on_snapshot(CibVersion.of(self._unwritten).admin_epoch if self._snapshot.exists else None)
 
     async def _work(self) -> None:
         while self._waiting is not None:
@@ -125,7 +131,14 @@ class DiskWriter:
             self._wake.clear()
             serial, discarded = self._serial, tuple(self._discarded)
             self._writing_since = time.monotonic()
-            notes = await asyncio.to_thread(self._storage.store, document, time.ctime(), discarded, **self._markers)
+            notes = await asyncio.to_thread(
+                self._storage.store,
+                document,
+                time.ctime(),
+                discarded,
+                is_provisional=self._is_provisional,
+                revocations=self._revocations,
+            )
             self._writing_since = None
             error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
             if not error:
@@ -134,6 +147,8 @@ class DiskWriter:
                 if self._unwritten is None or (self._snapshot and self._snapshot.exists):
                     self._update_snapshot()  # It must never be older than the disk.
             self._on_result(serial, error)
+            if self._unwritten is None:  # only now, or the node would lack its term for a moment
+                self._on_snapshot(None)
             if self._log_result(notes, CibVersion.of(document)) or self._finishing:
                 continue
             if self._waiting is None:

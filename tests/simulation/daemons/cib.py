@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree, empty_cib
 from hashell.model.cib.version import CibVersion
-from hashell.stack.cib.disk_writer import RETRY_SECONDS
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
+from hashell.stack.cib.disk_writer import RETRY_SECONDS, SNAPSHOT_SECONDS
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, SaveTickets, WriteDisk
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.effects import Effect, ReplyClient
 from hashell.stack.wire.peers.peer_cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process
+
+if TYPE_CHECKING:
+    from tests.simulation.node import Node
 
 _WRITTEN = "Wed Dec 23 12:00:00 2026"  #: on all nodes, else their copies would differ in that for ever
 
@@ -22,6 +26,11 @@ _WRITTEN = "Wed Dec 23 12:00:00 2026"  #: on all nodes, else their copies would 
 class CibManager(Process):
     name = "cib"
     core: CibCore
+
+    def __init__(self, node: Node) -> None:
+        super().__init__(node)
+        if not node.supervisor.resumes(self.name):
+            node.machine.disk.unwritten = None
 
     def start(self) -> None:
         disk = self.node.machine.disk
@@ -33,8 +42,12 @@ class CibManager(Process):
             clock_text=lambda _now: _WRITTEN,
             carry_out=copies.carry_out,
             is_provisional=disk.is_provisional,
-            has_changed_tickets=disk.has_changed_tickets,
+            revocations=disk.revocations,
         )
+        supervisor, tickets = disk.tickets
+        unwritten = None if disk.unwritten is None else copies.common(_without_status(disk.unwritten))
+        resumed = self.core.resume(unwritten, tickets if supervisor is self.node.supervisor else None, self.now())
+        self.actions[SaveTickets] = self._save_tickets
         self._queued: WriteDisk | None = None
         self._is_writing = self._is_quorate = False
         self._reachable = 0
@@ -51,9 +64,10 @@ class CibManager(Process):
         self.world.heard.append((f"{self.node.name}#{self.number}", self.link.heard))
         self.actions[KeepDiscarded] = lambda asked: self._discarded.append(asked.document)
         witness = self.node.processes["membership"].witness
-        self.actions[ReportTerm] = lambda asked: witness.report(asked.term)
+        self.actions[ReportTerm] = witness.report
         self.actions[ReportCaughtUp] = lambda _asked: witness.report_cib(has_caught_up=True)
         witness.report_cib(has_caught_up=False)
+        self.perform(resumed)
         self.link.follow_quorum()
         self.link.join()
         self.ready = True
@@ -106,9 +120,17 @@ class CibManager(Process):
         if client_id in self.clients:
             self.clients[client_id].answer(element)
 
+    def _save_tickets(self, asked: SaveTickets) -> None:
+        self.node.machine.disk.tickets = (self.node.supervisor, asked.records)
+
     def _write(self, asked: WriteDisk) -> None:
         self._queued = asked
         self._start_write()
+        self.node.after(SNAPSHOT_SECONDS, lambda: self.take(lambda: self._queued and self._update_snapshot()))
+
+    def _update_snapshot(self) -> None:
+        saved = self.node.machine.disk.unwritten = self._queued and self._queued.document
+        self.perform(self.core.snapshot_saved(None if saved is None else CibVersion.of(saved).admin_epoch))
 
     def _start_write(self) -> None:
         if (asked := self._queued) is not None and not self._is_writing:
@@ -126,12 +148,14 @@ class CibManager(Process):
         else:
             self._queued = None
         self.perform(self.core.disk_written(asked.serial, error))
+        if not error and self.node.machine.disk.unwritten is not None:
+            self._update_snapshot()
 
     def _store(self, asked: WriteDisk) -> str:
         disk = self.node.machine.disk
         if not disk.error:
             disk.document, disk.is_provisional = asked.document, asked.is_provisional  # never changed in place
-            disk.has_changed_tickets = asked.has_changed_tickets
+            disk.revocations = asked.revocations
             disk.discarded += self._discarded
             self._discarded.clear()
         return disk.error

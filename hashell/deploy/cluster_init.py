@@ -46,6 +46,10 @@ from hashell.stack.limited_reads import read_text
 from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
 from hashell.stack.supervisor.startup_checks import running_pid
 
+#: The cluster options of a new cluster. A node's controller follows it into the membership within seconds, but
+#: SBD_DELAY_START can hold Pacemaker back for several minutes.
+_NEW_OPTIONS = {"stonith-enabled": "false", "node-pending-timeout": "30min"}
+
 
 @dataclass(frozen=True)
 class Survey:
@@ -368,7 +372,9 @@ def first_start(running: LocalCluster, options: Options, progress: ProgressCallb
     enable_running(progress, this_host())
     # A user who has completed an interrupted setup by hand may rely on fencing being enabled by default.
     if cluster_property(running, "stonith-enabled") is None and not _has_resources(running):
-        running.configure("property stonith-enabled=false\nrsc_defaults resource-stickiness=1 migration-threshold=3\n")
+        unset = {name: value for name, value in _NEW_OPTIONS.items() if cluster_property(running, name) is None}
+        pairs = " ".join(f"{name}={value}" for name, value in unset.items())
+        running.configure(f"property {pairs}\nrsc_defaults resource-stickiness=1 migration-threshold=3\n")
         if not (options.disks or options.expects_fencing):
             note(
                 progress,

@@ -38,13 +38,15 @@ def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | N
         repair = f"repair or power off {node.name}; restarting only its cluster services can start resources twice"
         deadline = "there is no deadline, because fencing is disabled"
         return MissingController(text, deadline, "", is_overdue=True, repair=repair)
-    since = integer_of(state, "in_ccm") or 0  # older DCs record only "true"
+    since = integer_of(state, "in_ccm") or 0  # older feature sets record only "true"
     if not ws.node_pending_ms:
         deadline = "there is no deadline, because node-pending-timeout is 0"
     elif not ws.quorate:
         deadline = "node-pending-timeout cannot fence it without quorum"
+    elif since == 1:
+        deadline = "there is no deadline, because its controller has run and left"
     elif not since:
-        deadline = "there is no deadline, because the DC does not support node-pending-timeout"
+        deadline = "the CIB does not show whether or when node-pending-timeout expires"
     else:
         expiry = format_clock(since + ws.node_pending_ms // 1000, ws.now_s())
         deadline = f"it is due to be fenced when node-pending-timeout expires at {expiry}"

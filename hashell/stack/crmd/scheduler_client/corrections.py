@@ -244,6 +244,19 @@ def apply_membership(ctx: Context, cib: etree._Element) -> None:
             state.set("in_ccm", "true")  # offline instead of pending, so that nothing is placed on or routed through it
 
 
+def add_membership_times(ctx: Context, cib: etree._Element) -> None:
+    """Tell the scheduler since when a node without a controller is a member, which `node-pending-timeout` needs.
+
+    Under an older feature set, the CIB has only a flag. A node whose controller has left has the time 1, and no limit.
+    """
+    if not (ctx.options.node_pending_timeout and ctx.options.stonith_enabled):
+        return
+    for state in cib.iterfind("status/node_state[@in_ccm='true']"):
+        peer = ctx.peers.by_id(state.get("id", ""))
+        if peer is not None and not peer.online and peer.when_member > 1:
+            state.set("in_ccm", str(peer.when_member))
+
+
 def find_unrecorded_members(ctx: Context, cib: etree._Element) -> list[Peer]:
     """Return the joined nodes that the CIB does not show as members, for example after a former DC's late write."""
     recorded = {state.get("id") for state in filter(is_member, cib.iterfind("status/node_state"))}
@@ -301,6 +314,7 @@ STATUS_PASSES = (
     drop_unrequested_shutdowns,
     correct_unproven_departures,
     apply_membership,
+    add_membership_times,
 )
 
 

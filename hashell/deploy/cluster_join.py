@@ -32,6 +32,13 @@ from hashell.deploy import node_control
 from hashell.deploy.backups import archive_cib_directory, back_up_file
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import validate_conf
+from hashell.deploy.corosync.stale_start import (
+    WAIT_FOR_ALL,
+    add_option,
+    describe_setting,
+    list_trusting_replicas,
+    require_reloadable,
+)
 from hashell.deploy.corosync.token_timeout import can_have_lease, find_cloud
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import find_local_address, is_reachable
@@ -87,6 +94,7 @@ class JoinTarget:
     token_ms: int = 0  # the cluster's new token timeout; 0 keeps the current one
     files: Sequence[NodeFile] = ()  # further files of the contact that this host needs
     users: SshUsers = field(default_factory=SshUsers)  # not stored on this host until the keys are exchanged
+    replicas: Sequence[str] = ()  # the resources that could start with outdated data
 
     @property
     def was_in(self) -> bool:
@@ -107,7 +115,12 @@ class JoinTarget:
                 text.update_link(number, {local_hostname(): address}, {})
         if self.token_ms:
             text.set_token(self.token_ms)
+        add_option(str(self.text), text, self.replicas)
         return validate_conf(str(text), bundled=True)
+
+    def sets_wait_for_all(self) -> bool:
+        """Return whether this host's vote makes the replicas need wait_for_all, so that the join sets it."""
+        return CorosyncText(self.new_conf()).get(WAIT_FOR_ALL) != self.text.get(WAIT_FOR_ALL)
 
     def should_shorten_token(self) -> bool:
         """Return whether this join enables fast failover, and nothing requires the current token timeout.
@@ -167,21 +180,23 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
     addresses = _own_addresses(text, options)
     disks = None if options.voter else setup_for_joining_host(contact, this_host())
     found = JoinTarget(contact, text, addresses, disks, options.voter or local_hostname() in text.voters())
-    check_quorum(found)
+    found = inspect_records(found)
     tokens = read_files(contact, [] if found.voter else [TOKEN_FILE, locate_ledger(TOKEN_FILE)])
     users = ssh_keys.fetch_users(contact) or ssh_keys.choose_users([contact])
     apart = ssh_keys.need_exchange(contact, found.others, users)
     return replace(found, apart=apart, files=list(tokens.values()), users=users)
 
 
-def check_quorum(joining: JoinTarget) -> None:
-    """Raise HashellError if this host's vote could let an outdated node promote its replica.
+def inspect_records(joining: JoinTarget) -> JoinTarget:
+    """Return the target with its replicas. Raises HashellError if this host's vote could get an outdated one promoted.
 
-    A cluster's only voter cannot, because it abstains until it has met all nodes.
+    A cluster's only voter cannot do that, because it abstains until it has met all nodes.
     """
+    cib = fetch_cib(joining.contact)
     is_witness = joining.voter and set(joining.text.voters()) <= {local_hostname()}
     if not is_witness and not is_cluster_running(NodeSettings()):
-        require_current_records(joining.contact, fetch_cib(joining.contact))
+        require_current_records(joining.contact, cib)
+    return replace(joining, replicas=list_trusting_replicas(cib))
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
@@ -311,6 +326,9 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
         steps.insert(2, Step("", lambda _: equip(), partial(sbdmachine.restore_config, here, before_sbd)))
         steps.append(Step("", lambda _: rollout.adjust_to_node_count(running, [*others, here])))
     steps[1:1] = [*_plan_from_cib(joining, new, is_new=not ran), *([] if ran else plan_files(here, joining.files))]
+    if joining.sets_wait_for_all():
+        report = describe_setting(joining.replicas)
+        steps.append(Step(f"turn on wait_for_all, to protect {', '.join(joining.replicas)}", lambda tell: tell(report)))
     if joining.was_in:
         role += ", keeping its node id and configuration"
     return Plan(
@@ -362,7 +380,9 @@ def join(progress: ProgressCallback, running: LocalCluster, options: Options, jo
         called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
         origin = next((name for name in now.text.names() if name in called), now.contact.name)
         conf_updates.check_current(now.new_conf(), origin, now.others)
-        check_quorum(now)
+        now = inspect_records(now)
+        if now.sets_wait_for_all():
+            require_reloadable(now.others)
         conf_updates.compare_files(progress, now.others, ring=())  # the join replaces corosync.conf, but not the keys
         if now.should_shorten_token():
             token_ms, reason = choose_token_timeout(measure_latency([here, *now.others]))
@@ -401,12 +421,13 @@ def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
     The reload raises the cluster's expected votes, so the caller must start the joining node immediately afterwards.
     """
     map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
-    if not force:
-        _check_votes(joining.contact, CorosyncText(conf))
+    may_force = not joining.sets_wait_for_all()  # quorum would not return before the nodes that are down
+    if not (force and may_force):
+        _check_votes(joining.contact, CorosyncText(conf), may_force=may_force)
     conf_updates.reload(joining.contact)
 
 
-def _check_votes(contact: Host, text: CorosyncText) -> None:
+def _check_votes(contact: Host, text: CorosyncText, *, may_force: bool = True) -> None:
     """Raise HashellError if the cluster would lose quorum between adding the joining node and starting it.
 
     Once the new corosync.conf is reloaded, the cluster expects a vote from every node listed in it. That includes any
@@ -422,7 +443,8 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
         raise failed(
             f"only {total} of {after.expected - 1} votes are present, and joining raises the expected votes: "
             "the cluster would lose quorum until this node has started",
-            "first start the nodes that are down, or remove them (cluster remove NODE); -F joins anyway",
+            "first start the nodes that are down, or remove them (cluster remove NODE)"
+            + "; -F joins anyway" * may_force,
             reason="quorum-at-risk",
         )
 

@@ -15,6 +15,7 @@ from hashell.deploy.backups import BUNDLE_PATH, archive_cib_directory
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.corosync.removed_nodes import detect_removal
+from hashell.deploy.corosync.stale_start import add_option, describe_setting, list_trusting_replicas, require_reloadable
 from hashell.deploy.corosync.token_timeout import plan_short_token_warning
 from hashell.deploy.host_setup.system import NODE_SECONDS, RELEASE_UNITS, UNIT, run_hashell_on
 from hashell.deploy.join_records import require_current_records
@@ -218,8 +219,12 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
     else:
         active.sort(key=lambda host: (host.local, host.name in voters))
         drained = _list_without_standby(witness, active)
-        turns = _plan_turns(manager, gone, left, there=there, active=active, drained=drained)
+        replicas = [] if witness is None else list_trusting_replicas(witness.cib)
+        turns = _plan_turns(manager, gone, left, there=there, active=active, drained=drained, replicas=replicas)
         before = manager.conf()
+        if add_option(before, CorosyncEditor(_remove_from_conf(before, gone)), replicas):
+            require_reloadable(left)
+            endings.append(Step("turn on wait_for_all", lambda tell: tell(describe_setting(replicas))))
         endings += plan_short_token_warning(before, _remove_from_conf(before, gone))
     for host in gone:
         # Voters have no node entry in the CIB.
@@ -244,11 +249,13 @@ def _plan_turns(
     there: Sequence[Host],
     active: Sequence[Host],
     drained: Sequence[Host],
+    replicas: Sequence[str],
 ) -> list[Plan]:
     """Return the plans that shorten the node list: one for all stopped nodes, then one for each `active` node.
 
     In this order, at most one vote is missing at a time. The `drained` nodes go into standby before the first of them
-    stops, so that no resource moves twice. Commands run only on those leaving hosts that are `there`.
+    stops, so that no resource moves twice. Commands run only on those leaving hosts that are `there`. The last
+    plan sets wait_for_all, if the remaining votes make the `replicas` need it.
     """
     conf = manager.conf()
     listed = CorosyncText(conf)
@@ -264,7 +271,9 @@ def _plan_turns(
         steps = [_standby_step(manager, names)] if names and leaving is not stopped else []
         members = [host for host in members if host not in leaving]
         staying = [*left, *members]
-        conf = _remove_from_conf(conf, leaving)
+        text = CorosyncEditor(_remove_from_conf(conf, leaving))
+        add_option(str(listed), text, () if members else replicas)
+        conf = str(text)
         steps += [
             *(_stop_step(host, is_running=host in active) for host in leaving if host in there),
             conf_updates.write_step(conf, manager, staying, [host.listed_name for host in gone]),

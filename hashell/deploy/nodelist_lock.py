@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import select
 import shlex
 import subprocess
+import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from hashell.client.diagnostics import failed
-from hashell.client.host import Host
+from hashell.client.host import Host, local_hostname
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.diagnostics import HashellError
 
@@ -23,19 +25,21 @@ _NOTIFY_AFTER_SECONDS = 1.0
 
 @contextmanager
 def lock_node_list(
-    progress: ProgressCallback, hosts: Sequence[Host], path: str = "", subject: str = "the cluster"
+    progress: ProgressCallback,
+    hosts: Sequence[Host],
+    path: str = "",
+    subject: str = "the cluster",
+    *,
+    may_nest: bool = False,
 ) -> Iterator[None]:
     """Hold the cluster-wide lock that serializes conflicting procedures during a `with` block.
 
     The lock is taken on the first reachable host and is released when the connection to it closes. Another `path`
-    gives a separate lock for another `subject`. Raises HashellError.
+    gives a separate lock for another `subject`. With `may_nest`, this thread may hold the default lock already.
+    Raises HashellError.
     """
+    command = _build_command(path, may_nest=may_nest)
     path = path or _LOCK
-    command = (
-        f"echo {_REACHED.decode()}; "
-        f"exec flock -w {_LOCK_SECONDS} -E {_TIMED_OUT} {shlex.quote(path)} "
-        f"sh -c 'echo {_HELD.decode()}; exec cat >/dev/null'"
-    )
     holder = None
     for host in hosts:
         try:
@@ -61,6 +65,17 @@ def lock_node_list(
     finally:
         if holder is not None:
             holder.communicate()
+
+
+def _build_command(path: str, *, may_nest: bool) -> str:
+    """Return the command that holds a lock until its input ends. The default lock's file names its holder."""
+    file, owner = shlex.quote(path or _LOCK), shlex.quote(f"{local_hostname()} {os.getpid()} {threading.get_ident()}")
+    hold = f"echo {_HELD.decode()}; cat >/dev/null"
+    nest = f'if ! flock -n {file} true && [ "$(cat {file})" = {owner} ]; then {hold}; exit; fi; ' if may_nest else ""
+    own = hold if path else f"echo {owner} >{file}; {hold}; true >{file}"
+    return (
+        f"echo {_REACHED.decode()}; {nest}exec flock -w {_LOCK_SECONDS} -E {_TIMED_OUT} {file} sh -c {shlex.quote(own)}"
+    )
 
 
 def _is_held(progress: ProgressCallback, holder: subprocess.Popen[bytes], subject: str) -> bool:

@@ -27,6 +27,7 @@ from hashell.operations.caller import Caller
 from hashell.operations.commit import (
     Commit,
     announce_risks,
+    protect_replicas,
     require_unchanged,
     stopped_for_deletion,
     warn_of_unfit_hosts,
@@ -77,6 +78,7 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
             announce_risks(caller, proposal.before, proposal.after)
             try:
                 if proposal.to_stop and not caller.is_file:
+                    protect_replicas(caller, proposal.before, proposal.after)  # a refusal must stop nothing
                     request = _stop_resources(caller, request, proposal, wait or None)
                     begun = caller.plan
                     continue

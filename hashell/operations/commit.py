@@ -1,8 +1,9 @@
 """The step through which every front end changes the configuration.
 
-It keeps the cluster's data records, announces the change's risks, and stops running resources under their old
-constraints before it deletes them. tests/operations/test_writers.py fails for code that writes the configuration in
-another way. Afterwards, `warn_of_unfit_hosts` checks the hosts for the resources that were added.
+It keeps the cluster's data records, announces the change's risks, sets wait_for_all for a new replica that needs it,
+and stops running resources under their old constraints before it deletes them. tests/operations/test_writers.py fails
+for code that writes the configuration in another way. Afterwards, `warn_of_unfit_hosts` checks the hosts for the
+resources that were added.
 """
 
 from __future__ import annotations
@@ -82,6 +83,7 @@ class Commit:
         """
         context = self._context
         announce_risks(context, self.before, self.after.root, may_ask=may_ask)
+        protect_replicas(context, self.before, self.after.root)
         with ExitStack() as stack:
             end_stops = None
             if not context.is_file and deleted_resources(self.before, self.after.root):
@@ -147,15 +149,27 @@ def announce_risks(context: Context, before: Element, after: Element, *, may_ask
     if not context.checks_risks:
         context.warn_once(*check_data(before, after))
         return
-    from hashell.operations.harm import Harm
     from hashell.operations.risks import find_commit_risks
 
     risks = find_commit_risks(before, after, context.cluster().source)
-    context.needs_wait_for_all |= any(risk.harm is Harm.STALE_START for risk in risks)
     if may_ask:
         context.confirm_risks(risks)
     else:
         context.warn_once(*(risk.as_diagnostic() for risk in risks))
+
+
+def protect_replicas(context: Context, before: Element, after: Element) -> None:
+    """Set wait_for_all if a change adds a replicated resource that needs it. Raises HashellError if that fails."""
+    source = context.cluster().source
+    if not isinstance(source, LiveSource):
+        return
+    from hashell.operations.risks import find_exposed_replicas
+
+    if found := find_exposed_replicas(before, after, source):
+        from hashell.operations.wait_for_all import turn_on
+
+        resources, conf = found
+        turn_on(context, source.settings, conf, resources)
 
 
 def warn_of_unfit_hosts(context: Context, before: Element, after: Element) -> None:

@@ -29,7 +29,6 @@ class Context(ABC):
     on_operations: Callable[[str], None] | None = None
     is_committed = False  #: the last action or configuration change has been made, although its wait may have failed
     has_waited = False  #: the last action has waited for its own result and reported it
-    needs_wait_for_all = False  #: a change has been announced that exposes a replicated resource to a stale start
 
     @abstractmethod
     def tell(self, *diagnostics: Diagnostic) -> None:

@@ -20,7 +20,7 @@ class Harm(Enum):
     OUTAGE = auto()  #: a service has no node left, or an absent node is fenced; needs confirmation in the shell
     DEFERRED = auto()  #: maintenance has held back a stop or a fencing; needs confirmation only at a terminal
     FUTILE = auto()  #: the action is predicted to miss its goal; needs confirmation only at a terminal
-    STALE_START = auto()  #: a new replica could start outdated; the shell offers the remedy after the commit
+    STALE_START = auto()  #: a new replica could start outdated, so the commit sets wait_for_all; needs no confirmation
     STOP = auto()  #: other resources stop as a consequence; needs no confirmation
 
 
@@ -50,4 +50,6 @@ class Risk(NamedTuple):
     def as_diagnostic(self) -> Diagnostic:
         if self.warning is not None:
             return self.warning
-        return Note(message=self.message) if self.harm is Harm.STOP else Warned(message=self.message, hint=self.hint)
+        if self.harm in (Harm.STALE_START, Harm.STOP):
+            return Note(message=self.message)
+        return Warned(message=self.message, hint=self.hint)

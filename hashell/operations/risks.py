@@ -14,7 +14,13 @@ from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
-from hashell.deploy.corosync.stale_start import check_exposure, list_trusting_replicas
+from hashell.deploy.corosync.stale_start import (
+    DECLINE,
+    WAIT_FOR_ALL,
+    describe_stale_start,
+    list_trusting_replicas,
+    needs_option,
+)
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.data_records import list_outdated
@@ -34,6 +40,8 @@ from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
 from hashell.operations.guests import find_unfit_targets
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import request_shutdown
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.stack.limited_reads import read_text
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.simulation.cleanup import members, plan_after_cleanup
 from hashell.status.simulation.impact import format_name_list
@@ -90,18 +98,27 @@ def find_commit_risks(before: _Element, after: _Element, source: Source | None) 
     return risks
 
 
-def _find_stale_starts(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
-    """Yield a risk if a change adds a replicated resource to a cluster that needs wait_for_all to protect it."""
-    if not isinstance(source, LiveSource) or not (replicated := list_trusting_replicas(after)):
-        return
+def find_exposed_replicas(
+    before: _Element, after: _Element, source: LiveSource
+) -> tuple[list[str], CorosyncText] | None:
+    """Return the replicated resources that a change adds and the local corosync.conf, if these need wait_for_all."""
+    if not (replicated := list_trusting_replicas(after)):
+        return None
     known = list_trusting_replicas(before)
     if added := [name for name in replicated if name not in known]:
-        from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-        from hashell.stack.limited_reads import read_text
+        with suppress(OSError):  # a remote node has no such file
+            conf = CorosyncText(read_text(source.settings.corosync_conf))
+            return (added, conf) if needs_option(conf) else None
+    return None
 
-        with suppress(OSError):  # this user may not be allowed to read the file
-            if warning := check_exposure(CorosyncText(read_text(source.settings.corosync_conf)), added):
-                yield Risk(Harm.STALE_START, warning.text(), warning.remedy())
+
+def _find_stale_starts(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
+    """Yield the announcement that a commit is going to set wait_for_all."""
+    if isinstance(source, LiveSource) and (found := find_exposed_replicas(before, after, source)):
+        resources, conf = found
+        if not conf.get(WAIT_FOR_ALL):
+            message = f"this change sets wait_for_all, because otherwise {describe_stale_start(resources)}; {DECLINE}"
+            yield Risk(Harm.STALE_START, message)
 
 
 def _describe_failed_prediction(error: HashellError) -> Risk:

@@ -7,7 +7,6 @@ from contextlib import contextmanager, nullcontext
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.shell.command_table import load_handler
 from hashell.shell.session import Session
 
 Work = Callable[[], ExitCode]
@@ -43,12 +42,12 @@ def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitC
     """
     session.goals, session.has_waited = [], False
     if not session.options.wait:
-        return _run_with_offer(session, work)
+        return work()
     from hashell.operations.wait import take_baseline, wait_for_transition
 
     baseline, count = take_baseline(session), session.connection.change_count
     with _holding_results(session) as results:
-        code = _run_with_offer(session, work)
+        code = work()
         is_needed = always or session.goals or session.connection.change_count > count
         if code is not ExitCode.OK or not is_needed or session.has_waited:
             return code
@@ -68,19 +67,6 @@ def _holding_results(session: Session) -> Iterator[list[str]]:
         session.results = outer
         for message in results:
             session.note(message)
-
-
-def _run_with_offer(session: Session, work: Work) -> ExitCode:
-    """Run a command, and then offer wait_for_all if its commit calls for that.
-
-    The offer cannot be part of the commit, because it takes a lock that the command may hold.
-    """
-    session.needs_wait_for_all, count = False, session.connection.change_count
-    code = work()
-    if session.needs_wait_for_all and code is ExitCode.OK and session.connection.change_count > count:
-        session.needs_wait_for_all = False
-        load_handler("cluster.wait_for_all:offer_after_commit")(session)
-    return code
 
 
 @contextmanager

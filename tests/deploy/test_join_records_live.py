@@ -62,7 +62,7 @@ def reinstall_node1(cluster: EmbeddedCluster) -> None:
 def replace_node1(cluster: EmbeddedCluster, contact: Contact) -> list[Diagnostic]:
     """Run the steps of `cluster replace` that concern the data, start the node, and return the messages."""
     target = cluster_join.JoinTarget(contact, CorosyncText(contact.conf()), [], None)
-    cluster_join.check_quorum(target)
+    cluster_join.inspect_records(target)
     told: list[Diagnostic] = []
     for step in plan_unlisting(contact, fetch_cib(contact), "node1"):
         step.do(told.append)

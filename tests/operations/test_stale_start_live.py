@@ -1,4 +1,4 @@
-"""A new promotable clone in a cluster with a quorum device draws the offer of wait_for_all, or a warning."""
+"""A new promotable clone in a cluster with a quorum device gets wait_for_all, or is refused."""
 
 from __future__ import annotations
 
@@ -7,9 +7,11 @@ import re
 
 import pytest
 
+from hashell import api
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
-from hashell.shell.session import Session
+from hashell.model.diagnostics import HashellError
+from hashell.operations import wait_for_all
 from hashell.stack.embedded import plan as embedded_plan
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.wire.corosync.ipc_clients import VotequorumClient
@@ -18,14 +20,14 @@ from hashell.status.membership.queries import connected
 from tests.support.patience import wait_until
 
 DEVICE = "device {\nmodel: test\nvotes: 1\ntimeout: 60000\n}"
+DATABASE = "primitive db ocf:pacemaker:Stateful\nclone db-clone db meta promotable=true\n"
 
 
 class Site:
-    """Two embedded nodes that expect the vote of a quorum device, and a user who answers `answer`."""
+    """Embedded nodes that expect the vote of a quorum device."""
 
     def __init__(self, hashell, cluster: EmbeddedCluster) -> None:
         self.hashell, self.cluster = hashell, cluster
-        self.answer, self.questions = False, []
 
     def run(self, command: str) -> str:
         result = self.hashell(*command.split())
@@ -35,6 +37,11 @@ class Site:
     def add_clone(self, name: str, options: str = "") -> str:
         self.run(f"-F configure primitive {name} ocf:pacemaker:Stateful meta target-role=Stopped")
         return self.run(f"{options} configure clone {name}-clone {name} meta promotable=true")
+
+    def list_files(self) -> list[str]:
+        """Return the nodes whose corosync.conf turns wait_for_all on."""
+        paths = {name: self.cluster.node_settings(name).corosync_conf for name in self.cluster.names}
+        return [name for name, path in paths.items() if "wait_for_all: 1" in path.read_text()]
 
     def list_waiting(self) -> list[str]:
         """Return the nodes whose membership daemon has wait_for_all in effect."""
@@ -47,52 +54,81 @@ class Site:
 
 
 @pytest.fixture
-def site(hashell, monkeypatch, tmp_path):
+def site(hashell, monkeypatch, tmp_path, request):
     generate = embedded_plan.corosync_conf
-    monkeypatch.setattr(embedded_plan, "corosync_conf", lambda *given: generate(*given).replace("two_node: 1", DEVICE))
+
+    def add_device(*given):
+        return generate(*given).replace("two_node: 1", "").replace("quorum {", f"quorum {{\n{DEVICE}")
+
+    monkeypatch.setattr(embedded_plan, "corosync_conf", add_device)
     monkeypatch.delenv("CIB_file")
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "embedded"))
-    site = Site(hashell, EmbeddedCluster(tmp_path / "embedded", 2))
+    site = Site(hashell, EmbeddedCluster(tmp_path / "embedded", getattr(request, "param", 2)))
     try:
         asyncio.run(site.cluster.start())
         site.run("cluster wait_for_startup 90")
         yield site
     finally:
-        monkeypatch.setattr(Session, "is_typed", False)
         hashell("cluster", "destroy", "-y")
 
 
-def test_a_script_gets_a_remedy_that_works(site):
-    commands = re.findall(r"`(?:hashell )?(corosync [^`]+)`", site.add_clone("db"))
-    assert commands and site.list_waiting() == []
-    assert "wait_for_all" not in site.run("resource meta db-clone set notify true")
-    for command in commands:
-        site.run(command)
+@pytest.mark.parametrize("front_end", ["script", "api"])
+def test_the_first_replica_sets_the_option(site, front_end):
+    with api.connect() as cluster:
+        cluster.plan(DATABASE)
+        assert site.list_waiting() == [] and site.list_files() == []
+        if front_end == "api":
+            cluster.apply(DATABASE)
+        else:
+            site.add_clone("db")
     wait_until(lambda: site.list_waiting() == ["node1", "node2"], timeout=20)
+    assert site.list_files() == ["node1", "node2"] and "quorate:        yes" in site.run("corosync status quorum")
     assert "wait_for_all" not in site.add_clone("other")
 
 
-def test_the_option_is_set_only_if_the_user_accepts(site, monkeypatch):
-    def ask(session, question, default=False):
-        site.questions.append(question)
-        return site.answer
+@pytest.mark.parametrize("is_declined", [False, True])
+def test_a_network_request_is_refused_with_remedies_that_work(site, is_declined):
+    with api.connect(local=True) as cluster:
+        with pytest.raises(HashellError) as refusal:
+            cluster.apply(DATABASE)
+        assert "db-clone" not in site.run("configure show")
+        *setting, declining = re.findall(r"`(?:hashell )?(corosync [^`]+)`", refusal.value.diagnostics[0].remedy())
+        for command in [declining] if is_declined else setting:
+            site.run(command)
+        cluster.apply(DATABASE)
+    site.add_clone("other")
+    wait_until(lambda: site.list_waiting() == ([] if is_declined else ["node1", "node2"]), timeout=20)
 
-    def refuse(*given, **options):
-        raise failed("cannot write the file", reason="cannot-write")
 
-    monkeypatch.setattr(Session, "is_typed", True)
-    monkeypatch.setattr(Session, "ask", ask)
-    site.add_clone("declined")
-    site.answer = True
-    site.add_clone("unasked", "-y")
-    with monkeypatch.context() as broken:
-        broken.setattr(Host, "update", refuse)
-        assert "cannot write the file" in site.add_clone("failed")
-    assert len(site.questions) == 2 and site.list_waiting() == []
+def test_a_failure_commits_nothing_and_a_repetition_finishes(site, monkeypatch):
+    def fail_on_node2(owner, name, error):
+        original = getattr(owner, name)
 
-    site.add_clone("accepted")
+        def fail(host, *arguments, **options):
+            if getattr(host, "name", "node2") == "node2":
+                raise error
+            return original(host, *arguments, **options)
+
+        with monkeypatch.context() as broken, api.connect() as cluster:
+            broken.setattr(owner, name, fail)
+            with pytest.raises(type(error)):
+                cluster.apply(DATABASE)
+        assert "db-clone" not in site.run("configure show") and site.list_waiting() == []
+
+    fail_on_node2(Host, "run", failed("node2 cannot be reached", reason="host-unreachable"))
+    fail_on_node2(Host, "write", KeyboardInterrupt())
+    assert site.list_files() == []
+    fail_on_node2(wait_for_all, "_reload", KeyboardInterrupt())
+    site.add_clone("db")
     wait_until(lambda: site.list_waiting() == ["node1", "node2"], timeout=20)
-    assert all("wait_for_all: 1" in site.cluster.node_settings(n).corosync_conf.read_text() for n in site.cluster.names)
+
+
+@pytest.mark.parametrize("site", [4], indirect=True)
+def test_a_cluster_with_a_stopped_node_keeps_its_quorum(site):
+    site.run("-y -w cluster stop node4")
+    site.add_clone("db")
+    assert site.list_files() == site.cluster.names
     assert "quorate:        yes" in site.run("corosync status quorum")
-    site.add_clone("protected")
-    assert len(site.questions) == 3
+    site.run("-w cluster start node4")
+    assert site.list_waiting() == site.cluster.names
+    wait_until(lambda: "quorate:        yes" in site.run("-N node4 corosync status quorum"), timeout=20)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, local_or_first, parse_ssh_host
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
+from hashell.deploy.corosync.stale_start import add_option, describe_setting, list_trusting_replicas
 from hashell.deploy.corosync.token_timeout import plan_short_token_warning
 from hashell.deploy.host_setup.addresses import is_port_open
 from hashell.deploy.host_setup.packages import format_install_on
@@ -18,7 +20,9 @@ from hashell.deploy.node_control import control_nodes
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, note
+from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
+from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -35,21 +39,36 @@ def add(
     hosts: Sequence[Host],
     net: Mapping[str, str],
     heuristics: Mapping[str, str],
-    amend: Callable[[CorosyncEditor], None] = lambda text: None,
 ) -> ExitCode:
     """Add a quorum device to the cluster, with certificates signed by its server unless TLS is off.
 
-    `amend` may make further changes to the new corosync.conf before it is written.
+    The same restart applies wait_for_all, if a replicated resource needs that.
     """
+    protected: list[str] = []
 
     def work(text: CorosyncEditor) -> None:
+        before, replicas = str(text), _list_replicas(running, hosts)
         text.add_device(strip_login(net), heuristics)
-        amend(text)
+        if add_option(before, text, replicas):
+            protected.extend(replicas)
 
     with lock_node_list(progress, _require_real_hosts(hosts)):
         hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
         execute_plan(plan(hosts, work, net), progress)
+    if protected:
+        progress(describe_setting(protected))
     return _restart_if_idle(progress, running, hosts, f"the quorum device at {strip_login(net)['host']} is configured")
+
+
+def _list_replicas(running: LocalCluster, hosts: Sequence[Host]) -> list[str]:
+    """Return the replicas that could start outdated. If this node is stopped or a voter, ask every host."""
+    with suppress(HashellError):
+        return list_trusting_replicas(running.ask(lambda cluster: cluster.cib()))
+    found = set()
+    for host in hosts:
+        with suppress(HashellError):  # it has no CIB; `plan` refuses an unreachable one
+            found.update(list_trusting_replicas(fetch_cib(host)))
+    return sorted(found)
 
 
 def strip_login(net: Mapping[str, str]) -> dict[str, str]:

@@ -1,24 +1,29 @@
 """The layouts in which a node that was down can gain quorum and run a replica that lacks the latest writes.
 
 The list of current replicas does not prevent that, because such a node has only its own, older list.
+Every change that first combines such a layout with such a replica sets wait_for_all, unless the file has the value 0.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from hashell.client.diagnostics import Warned
+from hashell.client.diagnostics import Note, failed
 from hashell.model.query import CibQuery
 from hashell.model.start_alone import list_replicated
 from hashell.model.values.scalars import integer
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+    from hashell.client.host import Host
+    from hashell.stack.corosyncconf.editor import CorosyncEditor
 
 WAIT_FOR_ALL = "quorum.wait_for_all"
-REMEDY = f"run `corosync set {WAIT_FOR_ALL} 1`, `corosync push` and `corosync reload`"
+DECLINE = f"to accept the risk instead, run `corosync set {WAIT_FOR_ALL} 0` first"
+_LACKS_OPTION = "pgrep -x corosync >/dev/null && ! corosync-quorumtool -s | grep -q WaitForAll"
 #: Agents that do not promote a replica after its restart until they have compared it with its peers.
 _COMPARING_AGENTS = ("drbd", "galera")
 
@@ -31,23 +36,52 @@ def list_trusting_replicas(cib: _Element) -> list[str]:
 
 
 def allows_stale_quorum(conf: CorosyncText) -> bool:
-    """Return whether starting nodes can gain quorum although none of them has the CIB of the last quorate partition.
+    """Return whether starting nodes can gain quorum although none of them has the CIB of the last quorate partition."""
+    return not integer(conf.value(WAIT_FOR_ALL, conf.value("quorum.two_node")), 0) and _has_disjoint_quorums(conf)
 
-    A quorum device cannot report that a node is outdated. Nor can voters, unless there is only one.
+
+def _has_disjoint_quorums(conf: CorosyncText) -> bool:
+    """Return whether two quorums may have no member in common that can report an outdated node.
+
+    A quorum device cannot report that. Nor can voters, unless there is only one.
     """
-    if integer(conf.value(WAIT_FOR_ALL, conf.value("quorum.two_node")), 0):
-        return False
     forgetful = conf.voters() if len(conf.voters()) > 1 else []
     keepers = [number for number, name in enumerate(conf.names()) if name not in forgetful]
     return conf.count_votes().allows_disjoint_quorums(keepers)
 
 
-def describe_stale_start(resources: list[str]) -> str:
+def needs_option(conf: CorosyncText) -> bool:
+    """Return whether replicas depend on an explicit wait_for_all in this layout, and the file does not decline it."""
+    is_implied = integer(conf.value("quorum.two_node"), 0)
+    return bool(integer(conf.value(WAIT_FOR_ALL), 1)) and not is_implied and _has_disjoint_quorums(conf)
+
+
+def add_option(before: str, conf: CorosyncEditor, resources: Sequence[str]) -> bool:
+    """Set wait_for_all if the change of the votes from `before` makes the resources need it. Return whether it did."""
+    is_due = bool(resources) and needs_option(conf) and not conf.get(WAIT_FOR_ALL)
+    if not is_due or needs_option(CorosyncText(before)):
+        return False
+    conf.set(WAIT_FOR_ALL, "1")
+    return True
+
+
+def require_reloadable(hosts: Sequence[Host]) -> None:
+    """Raise HashellError if a host runs Corosync without wait_for_all, because Corosync ignores it on a reload."""
+    if names := [host.name for host in hosts if not host.settings.embedded and not host.run(_LACKS_OPTION).returncode]:
+        raise failed(
+            f"Corosync on {' '.join(names)} applies wait_for_all only at a start",
+            f"run `corosync set {WAIT_FOR_ALL} 1` and `corosync push`, then `cluster restart NODE` for each in turn",
+            reason="corosync-config-rejected",
+        )
+
+
+def describe_stale_start(resources: Sequence[str]) -> str:
     return f"a node that was down can gain quorum without the others, and run {', '.join(resources)} with outdated data"
 
 
-def check_exposure(conf: CorosyncText, resources: list[str]) -> Warned | None:
-    """Return a warning if the resources need wait_for_all. A file that turns it off has made that choice already."""
-    if not resources or conf.get(WAIT_FOR_ALL) or not allows_stale_quorum(conf):
-        return None
-    return Warned(message=describe_stale_start(resources), hint=f"to prevent that, {REMEDY}; see `help Quorum`")
+def describe_setting(resources: Sequence[str]) -> Note:
+    """Return the report that the option has been set, and of what it costs."""
+    return Note(
+        message=f"wait_for_all is set on all nodes, so that {', '.join(resources)} cannot start with outdated data: "
+        "after a start or a loss of quorum, the cluster waits for all votes or for `cluster unblock`"
+    )

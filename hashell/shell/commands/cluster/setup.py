@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Collection
 from contextlib import suppress
-from functools import partial
 from typing import cast
 
 from lxml import etree
@@ -36,7 +35,6 @@ from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
 from hashell.shell.commands.cluster.outages import confirm_removal
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
-from hashell.shell.commands.cluster.wait_for_all import offer_with_device
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
 from hashell.status.membership.queries import read_members
@@ -197,8 +195,7 @@ def _run_init_stage(session: Session, options: Options) -> ExitCode:
         return sbd.add(session, options.disks, options.watchdog)
     if options.stage == "qdevice":
         hosts = all_hosts(session.environ())
-        offer = partial(offer_with_device, session, yes=options.yes)
-        return quorum_device.add(session.tell, running, hosts, options.device, options.heuristics, offer)
+        return quorum_device.add(session.tell, running, hosts, options.device, options.heuristics)
     if options.stage == "ssh":
         return execute_plan(setup_stages.plan_init_ssh(options), session.tell)
     if options.stage == "cluster":

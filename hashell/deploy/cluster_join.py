@@ -35,8 +35,8 @@ from hashell.deploy.corosync.conf_validation import validate_conf
 from hashell.deploy.corosync.stale_start import (
     WAIT_FOR_ALL,
     add_option,
-    describe_setting,
     list_trusting_replicas,
+    report_setting,
     require_reloadable,
 )
 from hashell.deploy.corosync.token_timeout import can_have_lease, find_cloud
@@ -327,8 +327,8 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
         steps.append(Step("", lambda _: rollout.adjust_to_node_count(running, [*others, here])))
     steps[1:1] = [*_plan_from_cib(joining, new, is_new=not ran), *([] if ran else plan_files(here, joining.files))]
     if joining.sets_wait_for_all():
-        report = describe_setting(joining.replicas)
-        steps.append(Step(f"turn on wait_for_all, to protect {', '.join(joining.replicas)}", lambda tell: tell(report)))
+        report = partial(report_setting, joining.replicas)
+        steps.append(Step(f"turn on wait_for_all, to protect {', '.join(joining.replicas)}", report))
     if joining.was_in:
         role += ", keeping its node id and configuration"
     return Plan(

@@ -15,7 +15,7 @@ from hashell.deploy.backups import BUNDLE_PATH, archive_cib_directory
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
 from hashell.deploy.corosync.removed_nodes import detect_removal
-from hashell.deploy.corosync.stale_start import add_option, describe_setting, list_trusting_replicas, require_reloadable
+from hashell.deploy.corosync.stale_start import add_option, list_trusting_replicas, report_setting, require_reloadable
 from hashell.deploy.corosync.token_timeout import plan_short_token_warning
 from hashell.deploy.host_setup.system import NODE_SECONDS, RELEASE_UNITS, UNIT, run_hashell_on
 from hashell.deploy.join_records import require_current_records
@@ -224,7 +224,7 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
         before = manager.conf()
         if add_option(before, CorosyncEditor(_remove_from_conf(before, gone)), replicas):
             require_reloadable(left)
-            endings.append(Step("turn on wait_for_all", lambda tell: tell(describe_setting(replicas))))
+            endings.append(Step("turn on wait_for_all", partial(report_setting, replicas)))
         endings += plan_short_token_warning(before, _remove_from_conf(before, gone))
     for host in gone:
         # Voters have no node entry in the CIB.

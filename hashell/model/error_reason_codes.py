@@ -96,6 +96,7 @@ REASONS: dict[str, dict[str, str]] = {
         "migration-blocked": "A node does not meet a prerequisite of the migration",
         "services-would-stop": "A rolling operation would interrupt services",
         "no-quorum": "The partition has no quorum",
+        "wait-for-all-required": "A replicated resource needs wait_for_all, which could not be set",
         "quorum-at-risk": "The operation would cause a loss of quorum",
         "no-quorum-device": "No quorum device is configured",
         "node-exists": "Another node has this name or address",

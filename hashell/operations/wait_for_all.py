@@ -14,9 +14,9 @@ from hashell.deploy.corosync.conf_validation import addresses_in
 from hashell.deploy.corosync.stale_start import (
     DECLINE,
     WAIT_FOR_ALL,
-    describe_setting,
     describe_stale_start,
     needs_option,
+    report_setting,
     require_reloadable,
 )
 from hashell.deploy.nodelist_lock import lock_node_list
@@ -55,7 +55,7 @@ def turn_on(context: Context, settings: NodeSettings, conf: CorosyncText, resour
         raise failed(
             f"cannot set wait_for_all, without which {describe_stale_start(resources)}: {cause.text()}",
             f"{cause.remedy() or 'fix the cause'}; then repeat this change. {DECLINE.capitalize()}",
-            reason=cause.stable_reason(),
+            reason="wait-for-all-required",
         ) from None
 
 
@@ -98,7 +98,7 @@ def _set_everywhere(context: Context, settings: NodeSettings, hosts: Sequence[Ho
     execute_plan(Plan([host for host, _ in lacking], [Step("", write)]), context.tell)
     if not has_other_votes:
         _reload(context, settings)
-    context.tell(describe_setting(resources))
+    report_setting(resources, context.tell)
 
 
 def _awaits_reload(context: Context, settings: NodeSettings) -> bool:

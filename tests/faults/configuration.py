@@ -27,6 +27,8 @@ def format_corosync_conf(topology: Topology) -> str:
     )
     addresses = {f"node{node}": f"{NET}.{node}" for node in topology.members}
     text = CorosyncEditor(conf_text([addresses], Options(transport=topology.transport, device=device), topology.token))
+    if device:
+        text.set("quorum.wait_for_all", "0")  # the expectations assume that a majority suffices after a restart
     for node in topology.voters:
         text.add_node(f"node{node}", f"{NET}.{node}", only_ring=True)
     for name, value in topology.options.items():

@@ -10,7 +10,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, local_or_first, parse_ssh_host
 from hashell.deploy.corosync import certificates, conf_updates
 from hashell.deploy.corosync.conf_validation import hosts_in_conf, validate_conf
-from hashell.deploy.corosync.stale_start import add_option, describe_setting, list_trusting_replicas
+from hashell.deploy.corosync.stale_start import add_option, list_trusting_replicas, report_setting
 from hashell.deploy.corosync.token_timeout import plan_short_token_warning
 from hashell.deploy.host_setup.addresses import is_port_open
 from hashell.deploy.host_setup.packages import format_install_on
@@ -56,7 +56,7 @@ def add(
         hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
         execute_plan(plan(hosts, work, net), progress)
     if protected:
-        progress(describe_setting(protected))
+        report_setting(protected, progress)
     return _restart_if_idle(progress, running, hosts, f"the quorum device at {strip_login(net)['host']} is configured")
 
 

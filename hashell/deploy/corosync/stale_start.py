@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.host import Host
+    from hashell.deploy.progress_events import ProgressCallback
     from hashell.stack.corosyncconf.editor import CorosyncEditor
 
 WAIT_FOR_ALL = "quorum.wait_for_all"
@@ -71,7 +72,7 @@ def require_reloadable(hosts: Sequence[Host]) -> None:
         raise failed(
             f"Corosync on {' '.join(names)} applies wait_for_all only at a start",
             f"run `corosync set {WAIT_FOR_ALL} 1` and `corosync push`, then `cluster restart NODE` for each in turn",
-            reason="corosync-config-rejected",
+            reason="wait-for-all-required",
         )
 
 
@@ -79,9 +80,10 @@ def describe_stale_start(resources: Sequence[str]) -> str:
     return f"a node that was down can gain quorum without the others, and run {', '.join(resources)} with outdated data"
 
 
-def describe_setting(resources: Sequence[str]) -> Note:
-    """Return the report that the option has been set, and of what it costs."""
-    return Note(
-        message=f"wait_for_all is set on all nodes, so that {', '.join(resources)} cannot start with outdated data: "
+def report_setting(resources: Sequence[str], progress: ProgressCallback) -> None:
+    """Report that the option has been set, and what it costs."""
+    message = (
+        f"wait_for_all is set on all nodes, so that {', '.join(resources)} cannot start with outdated data: "
         "after a start or a loss of quorum, the cluster waits for all votes or for `cluster unblock`"
     )
+    progress(Note(message=message))

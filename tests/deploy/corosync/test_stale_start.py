@@ -100,7 +100,7 @@ def test_a_removal_sets_the_option_if_the_remaining_votes_expose_a_replica(monke
 
 
 @pytest.mark.parametrize(
-    ("pgrep", "flags", "reason"), [(1, "", ""), (0, "Quorate", "corosync-config-rejected"), (0, "WaitForAll", "")]
+    ("pgrep", "flags", "reason"), [(1, "", ""), (0, "Quorate", "wait-for-all-required"), (0, "WaitForAll", "")]
 )
 def test_corosync_must_have_started_with_the_option(tmp_path, monkeypatch, pgrep, flags, reason):
     for name, body in (("pgrep", f"exit {pgrep}"), ("corosync-quorumtool", f"echo Flags: {flags}")):

@@ -21,6 +21,7 @@ Input methods, all returning effects in the order in which they are to be carrie
     quorum(reachable, configured, is_quorate=...)   the quorum service's view
     witness(state)                          the voter's view
     disk_written(serial, error)             a WriteDisk has ended
+    snapshot_saved(term)                    the unwritten CIB in the run directory has changed
     timer(name, now)                        a timer has expired
     shutdown(now)                           stop gracefully; ends with Exit
 
@@ -504,13 +505,19 @@ class CibCore:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""
         return self._durability.finish_write(serial, error)
 
+    def snapshot_saved(self, term: int | None) -> list[Effect]:
+        """Record the term of the unwritten CIB in the run directory, or None if there is none."""
+        return self._durability.commits.term_reports.handle_snapshot(term)
+
     def resume(self, unwritten: etree._Element | None, tickets: TicketRecords | None, now: float) -> list[Effect]:
         """Start with what an earlier process on this running node left: a CIB that it had not stored, and tickets."""
         if unwritten is not None:
             self.document, self._cib.status = unwritten, 0
         if tickets is not None:
             self._durability.tickets.restore(tickets, now)
-        return [] if unwritten is None else [self._durability.write()]
+        if unwritten is None:
+            return []
+        return [self._durability.write(), *self.snapshot_saved(CibVersion.of(unwritten).admin_epoch)]
 
     # -- timers ----------------------------------------------------------------------------------------------
 
@@ -528,8 +535,7 @@ class CibCore:
         if name == TICK_TIMER:
             return self._durability.commits.tick()
         if name == SETTLE_TIMER:
-            self._durability.commits.settle()
-            return self._durability.outrank_departed()
+            return self._durability.commits.settle() + self._durability.outrank_departed()
         return self._sync.request_digests() if name == DIGEST_TIMER else []
 
     # -- shutdown --------------------------------------------------------------------------------------------

@@ -11,8 +11,7 @@ from hashell.model.replica_list import read_lists, split_nodes
 
 AGENT_TYPE = "pgsqlms"
 _HOLD_REASON = "is forbidden for PostgreSQL 12 and above"
-_PRIMARY_SCORE = "1001"
-#: PAF gives this score to a candidate that has lost its election, and then fails the promotion.
+PRIMARY_SCORE = "1001"
 _LOSER_SCORE = "1"
 _RESULTS = "status/node_state[@uname=$node]/lrm/*/lrm_resource[@id=$resource]/lrm_rsc_op[@op-status!='-1']"
 _SCORED = "configuration/nodes/node[@uname=$node]/instance_attributes/nvpair[@name=$name][@value=$score]"
@@ -39,15 +38,25 @@ def find_last_primary(cib: etree._Element, resource: str) -> str:
     """
     nodes = _read_list(cib, resource)
     if len(nodes) > 1:
-        nodes = [node for node in nodes[:1] if _has_score(cib, resource, node, _PRIMARY_SCORE)]
+        nodes = [node for node in nodes[:1] if has_primary_score(cib, resource, node)]
     return nodes[0] if len(nodes) == 1 else ""
+
+
+def has_primary_score(cib: etree._Element, resource: str, node: str) -> bool:
+    """Return whether a node has the score that PAF gives a running primary, or `resource force-promote` its choice."""
+    return _has_score(cib, resource, node, PRIMARY_SCORE)
+
+
+def has_lost_election(cib: etree._Element, resource: str, node: str) -> bool:
+    """Return whether PAF has refused to promote a node, because another standby reported a later position."""
+    return _has_score(cib, resource, node, _LOSER_SCORE)
 
 
 def is_succeeded(cib: etree._Element, resource: str, node: str) -> bool:
     """Return whether a node ran a former primary, and the listed standbys have since elected its successor."""
     listed = _read_list(cib, resource)
-    is_former_primary = node not in listed and _has_score(cib, resource, node, _PRIMARY_SCORE)
-    return is_former_primary and any(_has_score(cib, resource, each, _LOSER_SCORE) for each in listed)
+    is_former_primary = node not in listed and has_primary_score(cib, resource, node)
+    return is_former_primary and any(has_lost_election(cib, resource, each) for each in listed)
 
 
 def describe_wait(cib: etree._Element, resource: str) -> str:

@@ -7,11 +7,9 @@ from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
-from hashell.model.paf_holds import AGENT_TYPE, find_last_primary, is_held
+from hashell.model.paf_holds import AGENT_TYPE, PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board_builder import build_board
-
-_STANDBY_SCORE = "1000"  #: PAF's score for its best standby
 
 
 def force_promotion(cib: Cib, resource: str, node: str) -> None:
@@ -26,10 +24,13 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     if cib.remote_node(node) is None:
         node = cib.node(node).get("uname", "")
     board = build_board(cib.root)
-    if primaries := board.primaries(name):
+    primitives = [each.get("id", "") for each in clone.iter("primitive")]
+    # After a refused promotion, the instance counts as promoted until it has been recovered.
+    failing = (view for view in board.resources if view.failed and base_name(view.id) in primitives)
+    refused = {each for view in failing for each in view.nodes if has_lost_election(cib.root, primitives[0], each)}
+    if primaries := [each for each in board.primaries(name) if each not in refused]:
         message = f"{name} is already promoted on {' '.join(primaries)}"
         raise failed(message, f"see `why {name} {node}`", reason="resource-running")
-    primitives = [each.get("id", "") for each in clone.iter("primitive")]
     members = [each.name for each in board.nodes if each.state != "offline"]
     held = [each for each in members if is_held(cib.root, primitives[0], each)]
     if board.maintenance or any(not view.managed for view in board.resources if view.id == name):
@@ -42,6 +43,7 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     is_paf = cib.resource(primitives[0]).get("type") == AGENT_TYPE
     outdated = (each for each in list_outdated(cib.root) if each.resource in primitives)
     disowned = {each.key.node for each in outdated if is_paf or each.key.name.endswith("-data-status")}
+    disowned |= {each for each in listed if is_paf and has_lost_election(cib.root, primitives[0], each)}
     if running := sorted(listed.intersection(board.places(name)) - disowned - {node}):
         message = f"{running[0]} has the current data of {name} and is running it, so no write needs to be lost"
         remedy = f"see `why {name} {running[0]}`; if its data is unusable, first run: node standby {running[0]}"
@@ -49,8 +51,8 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     instances = (view for view in board.resources if base_name(view.id) in primitives and node in view.nodes)
     if node not in held and not any(view.serves for view in instances):  # a pending start may still find no data
         raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
-    if is_paf and node in disowned:  # only a primary would change that score
-        set_node_attribute(cib, node, f"master-{primitives[0]}", _STANDBY_SCORE)
+    if is_paf:  # the scheduler then keeps the other standbys out of PAF's election
+        set_node_attribute(cib, node, f"master-{primitives[0]}", PRIMARY_SCORE)
     for record in records:
         if record.is_replica_list:
             record.element.set("value", node)

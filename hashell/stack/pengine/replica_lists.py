@@ -119,12 +119,15 @@ def list_data_holders(ws: WorkingSet, clone: Resource) -> list[Node]:
 
 
 def list_election_rivals(ws: WorkingSet, clone: Resource) -> list[Resource]:
-    """Return the instances that must not run while PAF promotes the only current replica.
+    """Return the instances that must not run while PAF promotes a last primary that is the only current replica.
 
     PAF refuses a promotion if another standby reports a later position, and a restarted server reports too early a one.
+    A mere standby gets no such help, because an unlisted one may really have confirmed a commit that it lacks.
     """
     listed = read_list(ws, clone)
     if listed is None or len(listed) != 1 or not is_paf(clone) or _list_promoted(clone):
+        return []
+    if not paf_holds.has_primary_score(ws.cib, find_list(ws, clone)[0], listed[0]):
         return []
     rivals = [instance for instance in clone.children if role_of(instance, False) != Role.PROMOTED]
     if len(rivals) == len(clone.children):

@@ -76,8 +76,12 @@ def offer_paf_promotion(case: SchedulerDecisions, rsc: Resource, cause: Cause, n
     is_joining = any(each.pending or each.unclean for each in case.ws.nodes)
     if listed is None or is_awaited or is_joining or not case.ws.quorate or find_last_primary(case.original, name):
         return cause
-    first = f"compare the WAL positions of all replicas, and go on only if none is ahead of {node}"
-    return replace(cause, first=first, remedy=f"resource force-promote {rsc.top().id} {node}")
+    return replace(cause, first=describe_comparison(node), remedy=f"resource force-promote {rsc.top().id} {node}")
+
+
+def describe_comparison(node: str) -> str:
+    """Return the check that must precede the forced promotion of a PAF replica."""
+    return f"compare the WAL positions of all replicas, and go on only if none is ahead of {node}"
 
 
 def _find_operation(case: SchedulerDecisions, entry: Entry) -> _Element | None:

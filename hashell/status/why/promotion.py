@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.paf_holds import describe_wait, is_held
+from hashell.model.paf_holds import describe_wait, has_lost_election, is_held
 from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
@@ -31,7 +31,7 @@ from hashell.status.why.bans import (
 )
 from hashell.status.why.colocations import assigned_node_names, constraint_remedy, locate_partner
 from hashell.status.why.explanation import Answer, Cause, Goal
-from hashell.status.why.failures import offer_paf_promotion
+from hashell.status.why.failures import describe_comparison, offer_paf_promotion
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
@@ -199,7 +199,13 @@ def _outdated_cause(case: SchedulerDecisions, rsc: Resource, node: Node) -> Caus
         return Cause(kind="outdated-data", node=node.name, text=text, remedy=remedy)
     is_placed = any(leaf.next_node in nodes for leaf in clone.leaves())
     promotions = (op for op in case.ws.failed if op.get("operation") == "promote" and op.get("uname") in holders)
-    if is_placed or not any(base_name(op.get("rsc_id", "")) == rsc.xml_id() for op in promotions):
+    has_failed = any(base_name(op.get("rsc_id", "")) == rsc.xml_id() for op in promotions)
+    if has_failed and is_paf(clone) and all(has_lost_election(case.original, name, each) for each in holders):
+        text += "; but PAF refuses the promotion, because another standby reports a later position"
+        return Cause(
+            kind="outdated-data", node=node.name, text=text, first=describe_comparison(node.name), remedy=remedy
+        )
+    if is_placed or not has_failed:
         because = tuple(cause for each in nodes for cause in node_causes(case, each))
         return Cause(kind="outdated-data", node=node.name, text=text, because=because)
     because = tuple(cause for each in nodes for cause in ban_causes(case, rsc, each))

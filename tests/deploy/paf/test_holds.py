@@ -17,7 +17,7 @@ from hashell.model.replica_list import DC_VERSION, build_list, read_lists
 from hashell.model.values.dates import from_epoch
 from hashell.operations.forced_promotion import force_promotion
 from hashell.shell.commands.resource.rebuild import _claim_promotion
-from hashell.stack.pengine import Role, WorkingSet, schedule
+from hashell.stack.pengine import Role, WorkingSet, find_resource, schedule
 from hashell.status.dashboard.board_builder import build_board
 from tests.shell.runningcib import let_run
 
@@ -181,7 +181,7 @@ def test_held_standby_delays_the_winner_of_an_election(build):
 
 def test_outdated_standbys_stop_before_the_only_current_replica_is_promoted(build):
     """PAF would refuse the promotion if one of them reported a later position."""
-    ws = decide(build("standby standby standby", "node2"))
+    ws = decide(build("standby standby standby", "node2", "1000 1001 990"))
     (promotion,) = (each for each in ws.actions if each.task == "promote" and not each.optional and each.node)
     earlier, queue = set(), [promotion]
     while queue:
@@ -190,6 +190,19 @@ def test_outdated_standbys_stop_before_the_only_current_replica_is_promoted(buil
         queue += found
     stops = (each for each in earlier if each.task == "stop" and each.node and each.rsc.next_node is None)
     assert {each.node.name for each in stops} == {"node1", "node3"}
+
+
+def test_unlisted_standby_that_wins_the_election_keeps_running_and_can_be_promoted(build, hashell, cib_file):
+    """It may have confirmed a commit before it was listed."""
+    cib = build("down standby standby", "node2", "1001 1 1000")
+    (entry,) = cib.iterfind("status/node_state[@uname='node2']//lrm_resource[@id='db-server']/lrm_rsc_op")
+    failure = {"id": "db-server_last_failure_0", "operation": "promote", "rc-code": "1", "call-id": "0"}
+    etree.SubElement(entry.getparent(), entry.tag, {**entry.attrib, **failure})
+    cib_file.write_bytes(etree.tostring(cib))
+    assert "node3" in {leaf.next_node.name for leaf in find_resource(decide(cib), "db").leaves() if leaf.next_node}
+    (command,) = find_forced_promotions(hashell)
+    assert hashell("-y", *command.split()).code == 0
+    assert find_promoted(etree.parse(cib_file).getroot()) == ["node3"]
 
 
 def test_outdated_standbys_run_while_the_only_current_replica_is_away(build):

@@ -334,12 +334,13 @@ class CombinedScenario(ClusterScenario):
                 node.machine.disk.repair()
 
     def _confirm_unguarded(self, cib: etree._Element) -> None:
-        """Confirm the loss of each node that died before its watchdog was armed, which no node can fence."""
+        """Confirm the loss of each node that died with its only fence device, or before its watchdog was armed."""
         cluster = self.cluster
-        for node, watchdog in (self._watchdogs or {}).items():
+        unguarded = [node for node, watchdog in (self._watchdogs or {}).items() if watchdog.armed_boot != node.started]
+        for node in (*unguarded, *self._devices.list_unfenceable()):
             is_down = cib.xpath(f"status/node_state[@uname='{node.name}'][@expected='down']")
-            is_unguarded = node.id in cluster.nodes and not node.up and watchdog.armed_boot != node.started
-            if is_unguarded and not is_down and cluster.is_idle():
+            has_waited = cluster.is_idle() or node not in unguarded  # A device's attempts follow without a pause.
+            if node.id in cluster.nodes and not node.up and not is_down and has_waited:
                 self.operator.confirm_loss(cluster.nodes[cluster.up()[0]], node)
 
     def _recover_disarmed(self) -> None:

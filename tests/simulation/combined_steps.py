@@ -63,6 +63,8 @@ class StepGenerator:
         self._spares = dice.random() >= _UNRESTRAINED
         if dice.random() < 0.25:
             self._draw_operations()
+        elif REPLICATED in self._site.cloned and self._cluster.settings.fencing == "controller" and dice.random() < 0.4:
+            self._draw_unfenceable_standby()
         elif REPLICATED in self._site.cloned and dice.random() < (0.4 if self._cluster.settings.replication else 0.1):
             self._draw_loss_of_data_holder()
         elif GUEST in self._site.single and dice.random() < 0.1:
@@ -125,6 +127,19 @@ class StepGenerator:
         self._draw_step(
             self._dice.choice((*_LOSSES, "ban", "dead_resource", *("dead_host", "orderly_stop") * 4)), PAUSES
         )
+
+    def _draw_unfenceable_standby(self) -> None:
+        """Let a standby die with its only fence device and miss a write. It returns after the primary has gone."""
+        self._spares = False
+        primaries = [node.name for node in self._cluster.nodes.values() if node.machine.replica.primary]
+        standbys = [name for name in self._cluster.holders(REPLICATED) if name not in primaries]
+        self._choices.focus = standbys
+        self._draw_step("dead_host", (0.0,))
+        self._draw_step("wait_for", PAUSES, event=["missed_write"])
+        self._choices.focus = [*primaries, "database", REPLICATED]
+        self._draw_step(self._dice.choice(("standby", "ban", "dead_resource", *_LOSSES)), PAUSES)
+        self._choices.focus = standbys
+        self._draw_step("repaired_host", PAUSES)
 
     def _draw_loss_during_migration(self) -> None:
         """Hit the source or the target before the guest has been handed over."""

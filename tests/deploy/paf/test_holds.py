@@ -192,11 +192,13 @@ def test_outdated_standbys_stop_before_the_only_current_replica_is_promoted(buil
     assert {each.node.name for each in stops} == {"node1", "node3"}
 
 
-def test_unlisted_standby_that_wins_the_election_keeps_running_and_can_be_promoted(build, hashell, cib_file):
+@pytest.mark.parametrize("call", ["0", "9"], ids=["recovered", "just refused"])
+def test_unlisted_standby_that_wins_the_election_keeps_running_and_can_be_promoted(build, hashell, cib_file, call):
     """It may have confirmed a commit before it was listed."""
     cib = build("down standby standby", "node2", "1001 1 1000")
     (entry,) = cib.iterfind("status/node_state[@uname='node2']//lrm_resource[@id='db-server']/lrm_rsc_op")
-    failure = {"id": "db-server_last_failure_0", "operation": "promote", "rc-code": "1", "call-id": "0"}
+    entry.attrib.update({"operation": "start", "transition-key": entry.get("transition-key").replace(":7:", ":0:")})
+    failure = {"id": "db-server_last_failure_0", "operation": "promote", "rc-code": "1", "call-id": call}
     etree.SubElement(entry.getparent(), entry.tag, {**entry.attrib, **failure})
     cib_file.write_bytes(etree.tostring(cib))
     assert "node3" in {leaf.next_node.name for leaf in find_resource(decide(cib), "db").leaves() if leaf.next_node}

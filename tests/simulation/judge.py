@@ -138,9 +138,13 @@ class Judge:
         self.waivers.grant(Check.KEEPS_RUNNING, reason, nodes=nodes, resources=list_related(resource))
 
     def record_arrivals(self, cib: _Element) -> None:
-        """Note the handovers of the guest that a scheduler input proves with a successful `migrate_to`."""
+        """Note the handovers of the guest that a scheduler input proves with a successful `migrate_to`.
+
+        The input of a source that is cut off from the target proves nothing to the target's DC.
+        """
         for node in self._world.nodes.values():
-            if source := node.machine.hypervisor.unconfirmed_source:
+            is_lost = cib.xpath(f"status/node_state[@uname='{node.name}'][@in_ccm='0' or @in_ccm='false']")
+            if (source := node.machine.hypervisor.unconfirmed_source) and not is_lost:
                 history = f"status/node_state[@uname='{source}']//lrm_resource[@id='{GUEST}']"
                 if cib.xpath(f"{history}/*[@operation='migrate_to'][@rc-code='0'][@migrate_target='{node.name}']"):
                     node.machine.hypervisor.unconfirmed_source = ""

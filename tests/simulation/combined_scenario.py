@@ -167,7 +167,7 @@ class CombinedScenario(ClusterScenario):
         self._excused: dict[str, str] = {}  #: the reason for each service that the last `serve` did not require
         self._faults = 0  #: since all was calm
         self._has_served = False  #: likewise
-        self._hesitates_since = math.inf
+        self._serving_since, self._hesitates_since = 0.0, math.inf
         self._longest_token = settings.token
         self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
         cluster.judge.covered = self.site.covered
@@ -272,6 +272,7 @@ class CombinedScenario(ClusterScenario):
         """End the passing faults, and assert that the client is served again without an operator."""
         self.trouble.end_passing_faults()
         self.cluster.note("the faults end")
+        self._serving_since = self.cluster.now
 
         def find_reason() -> str:
             cluster, services = self.cluster, list_services(self.cluster, self.site)
@@ -293,6 +294,8 @@ class CombinedScenario(ClusterScenario):
             self._excused = {name: why for name in services if (why := explain_outage(cluster, self.site, cib, name))}
             self._end_doubt(cib, is_down=REPLICATED in outages.keys() - self._excused.keys())
             outage = next((text for name, text in outages.items() if name not in self._excused), "")
+            if not outage and REPLICATED in outages and self._may_elect_outdated():
+                return "pgsql may still elect an outdated replica"
             return outage or ("" if cluster.is_idle() or self.trouble.doomed else "the DC is not idle")
 
         if reason := self._wait_until_quiet(find_reason, self._patience):
@@ -316,6 +319,11 @@ class CombinedScenario(ClusterScenario):
             self._hesitates_since = math.inf
             cluster.judge.coverage["forced promotions"] += 1
             self.operator.force_promotion(node)
+
+    def _may_elect_outdated(self) -> bool:
+        """Return whether to watch an excused outage for longer, because the election of `pgsql` takes a while."""
+        is_pgsql = self.script.settings.replication == "pgsql" and self.cluster.holders(REPLICATED)
+        return bool(is_pgsql) and self.cluster.now < self._serving_since + _HESITATION_SECONDS
 
     def _admit_barred_peer(self) -> None:
         """Repair the hung disk of a survivor, which must remove its record before its running peer may rejoin."""

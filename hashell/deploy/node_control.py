@@ -30,6 +30,8 @@ from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import python_command
 from hashell.stack.supervisor.startup_checks import running_pid
+from hashell.stack.watchdog import stop_proof
+from hashell.stack.watchdog.self_fencing import read_protection
 
 #: How long a stop may take, unless resource operations are still within their timeouts.
 _STOP_SECONDS = 180.0
@@ -258,6 +260,8 @@ def stop(progress: ProgressCallback, *, is_restart: bool = False) -> None:
         note(progress, _UNCHANGED["stop"])
         return
     try:
+        os.kill(pid, 0)
+        _check_stop(settings)
         os.kill(pid, signal.SIGTERM)
     except PermissionError:
         raise failed("cannot stop the cluster: permission denied", "run as root", reason="permission-denied") from None
@@ -274,6 +278,16 @@ def stop(progress: ProgressCallback, *, is_restart: bool = False) -> None:
     if has_unit():  # also stops dependent units, such as sbd
         subprocess.run(["systemctl", "stop", UNIT], capture_output=True)
     note(progress, "the cluster is stopped on this node")
+
+
+def _check_stop(settings: NodeSettings) -> None:
+    """Raise HashellError if hashelld would make a stop wait, because a request to stop cannot be cancelled."""
+    if not read_protection(settings).there:
+        return
+    with closing(LoopThread()) as loop:
+        reason = loop.run(stop_proof.find_obstacle(settings, is_complete=False))
+    if reason:
+        raise failed(f"cannot stop the cluster on this node: {reason}", stop_proof.REMEDY, reason="service-stop-failed")
 
 
 def _wait_for_exit(settings: NodeSettings, pid: int, deadline: Deadline) -> bool:

@@ -61,7 +61,9 @@ class StepGenerator:
     def run_round(self) -> None:
         dice = self._dice
         self._spares = dice.random() >= _UNRESTRAINED
-        if dice.random() < 0.25:
+        if self._cluster.settings.fencing == "watchdog" and dice.random() < 0.2:
+            self._draw_stop_in_maintenance()
+        elif dice.random() < 0.25:
             self._draw_operations()
         elif REPLICATED in self._site.cloned and dice.random() < (0.4 if self._cluster.settings.replication else 0.1):
             self._draw_loss_of_data_holder()
@@ -114,6 +116,20 @@ class StepGenerator:
                 self._draw_step("confirm", PAUSES)
             elif dice.random() < 0.2:
                 self._draw_step(dice.choice(self._operations), PAUSES)
+
+    def _draw_stop_in_maintenance(self) -> None:
+        """Stop a node that keeps a resource running, hit it at that moment, and end the maintenance without it."""
+        self._spares = False
+        resource = self._dice.choice(self._site.single)
+        holders = self._cluster.holders(resource)
+        self._choices.focus = [resource]
+        self._draw_step("maintenance-on", (4.0,))
+        names = ["orderly_stop", self._dice.choice(("isolation", "isolation", "killed_daemon", "flapping"))]
+        for name in self._dice.sample(names, 2):
+            self._choices.focus = [*holders, "stonithd", self._trouble.durations[-1]]
+            self._draw_step(name, _MOMENTS)
+        self._draw_step("wait_for", PAUSES, event=["membership"])
+        self._draw_step("undo", (20.0,))
 
     def _draw_loss_of_data_holder(self) -> None:
         """Let a replica miss a write, and then take the primary away."""

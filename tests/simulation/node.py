@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
+from hashell.stack.stonithd.withdrawal import SaveInformed
 from hashell.stack.supervisor import state_machine
 from hashell.stack.supervisor.state_machine import COMPLETE, Kill, Panic, ReportState, Spawn, Supervisor, Terminate
 from tests.simulation.daemons.attributes import AttributeManager
@@ -33,6 +34,7 @@ _KINDS: tuple[type[Process], ...] = (
 )
 _SPECS = tuple(spec for spec in state_machine.DAEMONS if spec.name in {kind.name for kind in _KINDS})
 _KILLED = -9
+_UNINFORMED = SaveInformed((), is_proved=False)
 _RING_AGAIN = 0.5
 
 
@@ -50,6 +52,8 @@ class Node:
         self.has_left_resources = False  #: some were unmanaged, and kept running after that stop
         self.boots_at = 0.0  #: the end of its last delayed boot
         self.read_watchdog: Callable[[], int] = lambda: 0  #: returns the timeout in milliseconds, or 0 if not armed
+        self.informed = _UNINFORMED  #: as the fencer keeps it until the host loses its power
+        self.on_state: Callable[[], None] = lambda: None  #: called when the supervisor has reported a state
         self._losses = 0  #: of its power
         self._died = False  #: a daemon has died, so that others have to look after what runs here
         self._specs = tuple(spec for spec in _SPECS if not is_voter or spec.name == RingProcess.name)
@@ -114,6 +118,7 @@ class Node:
     def power_off(self) -> None:
         """End all processes at once, without notifying the peers."""
         self._losses += 1
+        self.informed = _UNINFORMED
         self.world.note(f"power off {self.name}")
         self._down()
         self.machine.power_lost()
@@ -130,7 +135,12 @@ class Node:
         """Stop the cluster services cleanly. The machine stays on."""
         if self.up:
             self.world.report_event("shutdown", self.name)
-            self._supervise(self.supervisor.stop())
+            self.supervisor.is_guarded = bool(self.read_watchdog())
+            self._supervise(self.supervisor.request_stop(has_sbd_disk=False))
+
+    def end_check(self, check: state_machine.StopCheck, *, has_passed: bool) -> None:
+        """Report the result of a stop's check, as the pacemakerd service does."""
+        self._supervise(self.supervisor.pass_check(check) if has_passed else self.supervisor.fail_check())
 
     @property
     def thaws_at(self) -> float:
@@ -146,6 +156,7 @@ class Node:
     def _record_state(self, asked: ReportState) -> None:
         self.has_completed_stop = asked.state == COMPLETE
         self.has_left_resources = self.has_completed_stop and bool(self.machine.active)
+        self.on_state()
 
     def _panic(self, reason: str) -> None:
         self.world.note(f"panic of {self.name}: {reason}")
@@ -208,4 +219,5 @@ class Node:
 
     def _exited(self, process: Process, code: int) -> None:
         if self.up and self.supervisor.children[process.name].pid == process.number:
+            self.supervisor.is_guarded |= bool(self.read_watchdog())
             self._supervise(self.supervisor.exited(process.name, code, "", self.monotonic))

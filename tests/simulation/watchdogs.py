@@ -6,7 +6,10 @@ It is fed by the rules of `hashell.stack.watchdog.feed_policy`, and `stonith-wat
 from __future__ import annotations
 
 import re
+from typing import Any
 
+from hashell.model.operation.possibly_active import list_possibly_active
+from hashell.stack.supervisor.state_machine import StopCheck
 from hashell.stack.watchdog.feed_policy import FeedPolicy
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.judge import Disruption
@@ -14,6 +17,54 @@ from tests.simulation.node import Node
 
 SECONDS = 5
 _REBOOT = 5.0
+_ANSWER_SECONDS = {StopCheck.BEGIN: 10.0, StopCheck.DISARM: 60.0}
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 1.0
+
+
+class StopChecks:
+    """Asks the fencer whether a stop may continue, as the pacemakerd service does."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._answered = 0.0
+
+    def follow(self) -> None:
+        node = self._node
+        if check := node.supervisor.check:
+            self._answered, supervisor = node.world.now, node.supervisor
+            node.after(0.001, lambda: self._ask(supervisor, check, _FIRST_PAUSE))
+
+    def _ask(self, supervisor: object, check: StopCheck, pause: float) -> None:
+        node = self._node
+        if not node.up or node.supervisor is not supervisor or node.supervisor.check is not check:
+            return
+        if node.world.now < node.frozen_until:
+            self._answered = node.world.now
+        elif (reason := self._find_obstacle(check)) == "":
+            node.end_check(check, has_passed=True)
+        elif reason is not None:
+            self._answered = node.world.now
+        elif node.world.now > self._answered + _ANSWER_SECONDS[check]:
+            node.end_check(check, has_passed=check is StopCheck.BEGIN)
+        node.after(pause, lambda: self._ask(supervisor, check, min(2 * pause, _LONGEST_PAUSE)))
+
+    def _find_obstacle(self, check: StopCheck) -> str | None:
+        node = self._node
+        manager, fencer = (self._find_daemon(name) for name in ("cib", "stonithd"))
+        states = manager.core.document.iterfind(f"status/node_state[@id='{node.id}']") if manager else None
+        if states is not None and not any(map(list_possibly_active, states)):
+            return ""
+        if fencer is None:
+            return None
+        survey, withdrawal = fencer.survey_stop(is_complete=check is StopCheck.DISARM), fencer.core.withdrawal
+        if check is StopCheck.BEGIN:
+            return withdrawal.find_obstacle(survey)
+        fencer.perform(withdrawal.withdraw(survey))
+        return withdrawal.find_missing(survey)
+
+    def _find_daemon(self, name: str) -> Any:
+        process = self._node.processes.get(name)
+        return process if process and process.ready and self._node.world.now >= process.frozen_until else None
 
 
 class Watchdog:
@@ -21,28 +72,39 @@ class Watchdog:
 
     def __init__(self, node: Node, lag: float) -> None:
         self._node, self._world, self._lag = node, node.world, lag
-        self._keeper, self._fed, self._booted = FeedPolicy(SECONDS), 0.0, node.started
+        self._keeper, self._booted = FeedPolicy(SECONDS), node.started
+        self._boot_id = node.boot_id
+        self._fed: float | None = None  # None while the device is disarmed
+        self._stop_checks = StopChecks(node)
         self.armed_boot = -1.0  #: when the last boot began in which it was armed
-        node.read_watchdog = self._read_timeout
+        node.read_watchdog, node.on_state = self._read_timeout, self._follow_state
         self._turn()
 
     def _read_timeout(self) -> int:
         return SECONDS * 1000 if self._keeper.armed and self._node.started == self._booted else 0
 
+    def _follow_state(self) -> None:
+        if self._node.has_completed_stop:
+            self._fed = None
+        self._stop_checks.follow()
+
     def _turn(self) -> None:
         node, now = self._node, self._world.net.now
         controller = node.processes.get("crmd")
-        # After any other end of the daemons, the watchdog stays armed, because resources may still run.
-        if not node.machine.has_power or node.has_completed_stop or node.started != self._booted:
+        # After any other end of the daemons, the device stays armed, also if they are started again.
+        if not node.machine.has_power or node.boot_id != self._boot_id:
+            self._keeper, self._fed, self._boot_id = FeedPolicy(SECONDS), None, node.boot_id
+        elif node.started != self._booted:
             self._keeper, self._booted = FeedPolicy(SECONDS), node.started
-        elif now >= node.frozen_until:
-            well = controller is not None and controller.ready and self._has_majority()
+        elif node.up and not node.has_completed_stop and now >= node.frozen_until:
+            is_controlled = (controller is not None and controller.ready) or node.supervisor.check is StopCheck.DISARM
+            well = (is_controlled and self._has_majority()) or (self._keeper.armed and node.informed.is_proved)
             if self._keeper.record_check(well=well, asked=node.monotonic, now=node.monotonic):
                 self._fed = now
             if self._keeper.armed:
                 self.armed_boot = node.started
             self._tell()
-        if self._keeper.armed and now >= self._fed + self._lag + SECONDS:
+        if self._fed is not None and now >= self._fed + self._lag + SECONDS:
             self._world.note(f"the watchdog resets {node.name}")
             self._world.judge.touch(node.id, reason="its watchdog has reset it")
             self._world.judge.disruptions.append(Disruption("fence", "", node.name))
@@ -63,6 +125,8 @@ class Watchdog:
             resets_in = self._read_timeout()
             core, now = fencer.core, fencer.now
             fencer.receive("watchdog", lambda: fencer.perform(core.watchdog(resets_in, now(), guarded=guarded)))
+            votes = dict.fromkeys(map(str, self._world.hosts), 1)
+            fencer.receive("watchdog", lambda: fencer.perform(core.withdrawal.set_votes(votes)))
         if controller is not None and controller.ready:
             core_, now_ = controller.core, controller.now
             controller.receive("watchdog", lambda: controller.perform(core_.watchdog(guarded, now_())))

@@ -16,6 +16,8 @@ from hashell.deploy.host_setup.system import GENERATOR, NODE_SECONDS, enable_at_
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.lightclass import dataclass, replace
+from hashell.settings import NodeSettings
+from hashell.stack.watchdog.stop_proof import find_waiver
 
 _LOCK = "/run/hashell-migration.lock"
 _STOPPED_STATES = ("", "inactive", "failed")  # unit states in which no process is left
@@ -132,7 +134,7 @@ def set_at_boot(progress: ProgressCallback, host: Host, *, wanted: bool) -> None
 
 def stop(host: Host) -> None:
     """Stop hashell, Pacemaker and Corosync on a host, and wait until they are down. Raises HashellError."""
-    _run_parts(host, [_stop_script(stack) for stack in STACKS.values()])
+    _run_parts(host, _list_stop_scripts())
 
 
 def start(host: Host, stack: Stack) -> None:
@@ -146,7 +148,7 @@ def exchange(host: Host, stack: Stack) -> None:
     All steps run as one remote command, which completes even if the calling process dies. The node could otherwise stay
     stopped, and the cluster would lack its quorum vote. Raises HashellError.
     """
-    _run_parts(host, [*map(_stop_script, STACKS.values()), _enable_script(host, stack), _start_script(host, stack)])
+    _run_parts(host, [*_list_stop_scripts(), _enable_script(host, stack), _start_script(host, stack)])
 
 
 @dataclass(frozen=True)
@@ -155,6 +157,13 @@ class _Part:
 
     script: str
     problem: str
+
+
+def _list_stop_scripts() -> list[_Part]:
+    # Pacemaker nodes cannot acknowledge a stop in maintenance mode, but this node returns before the maintenance ends.
+    waiver = find_waiver(NodeSettings())
+    waive = _Part(f"test ! -w {waiver.parent} || touch {waiver} 2>&1", f"cannot create {waiver}")
+    return [waive, *map(_stop_script, STACKS.values())]
 
 
 def _stop_script(stack: Stack) -> _Part:

@@ -9,7 +9,8 @@ import random
 import sys
 import time
 import uuid
-from collections.abc import Mapping
+from collections.abc import Awaitable
+from dataclasses import replace
 from types import MappingProxyType
 from typing import ClassVar
 
@@ -37,7 +38,7 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
 from hashell.stack.fault_reports import report_fault
 from hashell.stack.stonithd import self_fencing
-from hashell.stack.stonithd.clean_stop import find_left_running
+from hashell.stack.stonithd.clean_stop import StopSurvey, survey_stop
 from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
@@ -47,7 +48,9 @@ from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.secret_sync import keep_secrets_synced
 from hashell.stack.stonithd.self_fencing import MustLeave, SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
+from hashell.stack.stonithd.withdrawal import SaveInformed
 from hashell.stack.watchdog import self_fencing as watchdog_self_fencing
+from hashell.stack.watchdog import stop_proof
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict, classify_request
 from hashell.stack.wire.cib.permissions import AclChecker
@@ -57,14 +60,17 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
-from hashell.stack.wire.pacemaker.shutdown_states import COMPLETE
+from hashell.stack.wire.pacemaker.shutdown_states import COMPLETE, STOPPING
 from hashell.stack.wire.peers.peer_cache import Peer
 from hashell.stack.wire.stonithd import messages
+from hashell.stack.wire.stonithd.client import CHECK_STOP, WITHDRAW
+from hashell.stack.wire.stonithd.operation import SUCCESS, Outcome
 from hashell.timeouts import running_timeout
 
 _PACEMAKERD = "pacemakerd"
 _WATCHDOG_PERIOD = 2.0
 _STOP_SECONDS = 5.0  # how long a stopping fencer waits for each answer of another daemon, and for the disk
+_ACKNOWLEDGE_SECONDS, _ACKNOWLEDGE_POLL_SECONDS = 1.0, 0.01
 _WATCHDOGS_FILE = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
 _POWER_ONS_FILE = "power-ons.xml"  # runtime file with the outstanding `on` actions of reboots
 
@@ -112,6 +118,7 @@ class FencerDaemon(Daemon[Fencer]):
             FetchMetadata: lambda effect: self.tasks.start(self._fetch(effect.agent)),
             MustLeave: lambda _effect: self._leave(),
             SaveWatchdogTimeouts: self._begin_saving,
+            SaveInformed: lambda effect: stop_proof.save_informed(settings, effect.nodes, is_proved=effect.is_proved),
             SavePowerOns: lambda effect: self._save_power_ons(effect.records),
             WatchNodes: lambda effect: self._keys.set(WATCHED_KEY, " ".join(map(str, effect.node_ids))),
             ReportPowerOff: lambda effect: self._keys.set(OFF_KEY, " ".join(map(str, effect.numbers))),
@@ -124,6 +131,7 @@ class FencerDaemon(Daemon[Fencer]):
         process = Process(mark, self.settings.respawned, self.settings.boot)
         resets_in = watchdog_self_fencing.read_protection(self.settings).resets_in
         core = Fencer(self.link.name, self._load_watchdog_timeouts(), process, resets_in)
+        core.withdrawal.restore(SaveInformed(*stop_proof.read_informed(self.settings)))
         saved = self._load_power_ons()
         return core, core.restore_power_ons(saved) if saved is not None else []
 
@@ -143,6 +151,9 @@ class FencerDaemon(Daemon[Fencer]):
         self.deliver(lambda core: core.set_timing(self._timing.current, self.now()))
         found = watchdog_self_fencing.read_protection(self.settings)
         self.deliver(lambda core: core.watchdog(found.resets_in, self.now(), guarded=found.there))
+        if found.there:
+            votes = stop_proof.read_votes(self.settings)
+            self.deliver(lambda core: core.withdrawal.set_votes(votes))
 
     def shutdown(self) -> None:
         if self.core is not None and self.core.uses_watchdogs:
@@ -152,15 +163,17 @@ class FencerDaemon(Daemon[Fencer]):
 
     async def _stop_with_watchdogs(self) -> None:
         """Exit, but first report the resources that a clean stop of the node leaves running without a watchdog."""
-        if await self._is_stop_complete():
-            left_running = await self._read_left_running()
-            self.deliver(lambda core: core.handle_clean_stop(left_running))
-            if self._saving is not None:
-                await asyncio.wait([self._saving], timeout=_STOP_SECONDS)
+        if await self._has_node_state(COMPLETE):  # the only kind of stop that disarms the watchdog
+            survey = await self._survey_stop(is_complete=True)
+            self.deliver(lambda core: core.handle_clean_stop(core.withdrawal.list_distrusted(survey)))
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(_STOP_SECONDS):
+                    while self._saving is not None and not self._saving.done():
+                        await asyncio.wait([self._saving])
         self.end(ExitCode.OK)
 
-    async def _is_stop_complete(self) -> bool:
-        """Return whether the node has completed a clean stop, the only kind of stop that disarms its watchdog."""
+    async def _has_node_state(self, wanted: str) -> bool:
+        """Return whether the pacemakerd service may be in this state of a stop."""
         replies: asyncio.Queue[etree._Element] = asyncio.Queue()
         client = PacemakerClient(self.settings, _PACEMAKERD, on_event=replies.put_nowait)
         ping = Envelope(task="ping", reference="stop", sys_from="stonith-ng", sys_to=_PACEMAKERD, t=_PACEMAKERD)
@@ -175,18 +188,42 @@ class FencerDaemon(Daemon[Fencer]):
             return False
         finally:
             await client.close()
-        return state is not None and state.get("pacemakerd_state") == COMPLETE
+        return state is not None and state.get("pacemakerd_state") == wanted
 
-    async def _read_left_running(self) -> list[str]:
-        """Return the nodes that may keep running resources after their stop. Without a CIB, that is this node."""
+    async def _survey_stop(self, *, is_complete: bool) -> StopSurvey:
+        """Return what a stop of this node leaves behind. Without a CIB, resources count as left running here."""
         if (client := self.cib) is not None:
             try:
                 async with running_timeout(_STOP_SECONDS):
                     cib = await client.query()  # the copy has no operation history
-                return find_left_running(cib, self.link.name, time.time())
+                return survey_stop(cib, self.link.name, time.time(), is_complete=is_complete)
             except Exception:  # no failure may prevent the announcement
                 self.log.exception("cannot determine whether resources are still running here; assuming that they are")
-        return [self.link.name]
+        return StopSurvey((self.link.name,) if is_complete else ())
+
+    async def _answer_stop(self, client: Client, request: Request, *, is_complete: bool) -> None:
+        """Reply whether the node may begin its stop or, once the controller has exited, disarm its watchdog."""
+        assert self.core is not None
+        withdrawal = self.core.withdrawal
+        if is_complete and not await self._has_node_state(STOPPING):  # only a restart would undo a withdrawal
+            self._reply_to_stop(client, request, "this node is not stopping")
+            return
+        survey = await self._survey_stop(is_complete=is_complete)
+        self._check_watchdog()
+        find_reason = withdrawal.find_missing if is_complete else withdrawal.find_obstacle
+        if is_complete:
+            self.perform(withdrawal.withdraw(survey))
+            deadline = time.monotonic() + _ACKNOWLEDGE_SECONDS
+            while find_reason(survey) and time.monotonic() < deadline:
+                await asyncio.sleep(_ACKNOWLEDGE_POLL_SECONDS)
+        if find_reason(survey):
+            survey = replace(survey, is_waived=await stop_proof.is_waived(self.settings))
+        self._reply_to_stop(client, request, find_reason(survey))
+
+    def _reply_to_stop(self, client: Client, request: Request, reason: str) -> None:
+        answer = messages.reply(request.element, Outcome(ExecStatus.ERROR, 1, reason) if reason else SUCCESS)
+        is_sync = bool(integer_of(request.element, "st_callopt") & messages.CallOption.SYNC)
+        self.perform([ReplyClient(client.id, request.id, answer, is_sync)])
 
     def _load_watchdog_timeouts(self) -> dict[str, int | None]:
         """Load the nodes' watchdog timeouts that the previous fencer saved."""
@@ -196,16 +233,19 @@ class FencerDaemon(Daemon[Fencer]):
             return {}
 
     def _begin_saving(self, asked: SaveWatchdogTimeouts) -> None:
-        self._saving = self.tasks.start(self._save_watchdog_timeouts(asked.told))
+        self._saving = self.tasks.start(self._save_watchdog_timeouts(asked))
 
-    async def _save_watchdog_timeouts(self, told: Mapping[str, int | None]) -> None:
+    async def _save_watchdog_timeouts(self, asked: SaveWatchdogTimeouts) -> None:
         """Save the nodes' watchdog timeouts, one write at a time and in a thread because the disk may be slow."""
-        path, text = self.settings.state_dir / _WATCHDOGS_FILE, self_fencing.format_timeouts(told)
+        path, text = self.settings.state_dir / _WATCHDOGS_FILE, self_fencing.format_timeouts(asked.told)
         async with self._keeping:
             try:
                 await asyncio.to_thread(write_atomically, path, text, mode=0o644)
-            except OSError as error:  # safe: a watchdog that is not recorded is not trusted
+            except OSError as error:  # safe: a withdrawal that is not recorded is not acknowledged
                 self.log.warning("cannot save the nodes' watchdog timeouts to %s: %s", path, error)
+                return
+        if self._saving is asyncio.current_task():
+            self.deliver(lambda core: core.withdrawal.handle_saved(asked))
 
     def _load_power_ons(self) -> etree._Element | None:
         try:
@@ -288,11 +328,15 @@ class FencerDaemon(Daemon[Fencer]):
         sync = integer_of(request.element, "st_callopt") & messages.CallOption.SYNC
         self.perform([ReplyClient(client.id, request.id, messages.refusal(request.element, denied=denied), bool(sync))])
 
-    def request(self, client: Client, request: Request) -> None:
-        if classify_request("stonith-ng", request.element) == "rm_node_cache":  # the name that was authorized
+    def request(self, client: Client, request: Request) -> Awaitable[None] | None:
+        name = classify_request("stonith-ng", request.element)  # the name that was authorized
+        if name == "rm_node_cache":
             self.link.peers.forget(0, request.element.get("uname") or "")
-            return
-        super().request(client, request)
+        elif name in (CHECK_STOP, WITHDRAW):
+            return self._answer_stop(client, request, is_complete=name == WITHDRAW)
+        else:
+            super().request(client, request)
+        return None
 
     # --- agents
 

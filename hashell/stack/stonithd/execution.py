@@ -163,7 +163,8 @@ class Execution:
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
 
         def done(result: FenceResult, now: float) -> list[Effect]:
-            if result.ok and self._is_sbd_stopped(device, action, target):  # the stop has ended in the meantime
+            # The stop may have ended in the meantime.
+            if result.ok and _relies_on_sbd(device, action) and self._self_fencing.may_be_disarmed(target):
                 result = _SBD_STOPPED
             log: list[Effect] = []
             if result.ok and result.stderr.strip():
@@ -193,7 +194,7 @@ class Execution:
             return self._power_ons.begin(reboot, device.id, self._table.local, timeout, wall)
 
         # With SBD_STARTMODE=clean, a message in the node's slot would also prevent its next start.
-        if self._is_sbd_stopped(device, action, target):
+        if _relies_on_sbd(device, action) and self._self_fencing.is_disarmed(target):
             return done(_SBD_STOPPED, at.now)
 
         # A node that has switched itself off could not run the `on`.
@@ -222,10 +223,6 @@ class Execution:
             on_split=switch_on_later if is_split else None,
         )
 
-    def _is_sbd_stopped(self, device: Device, action: str, target: str) -> bool:
-        """Return whether an action relies on the sbd of a node that may have been stopped with resources running."""
-        return device.agent in SBD_AGENTS and action != "on" and self._self_fencing.is_disarmed(target)
-
     def _result(self, op: FenceOp | None) -> FenceResult | None:
         """Return the result to report without running the agent if fencing is no longer needed, otherwise None."""
         outcome = self._redundancy.outcome(op) if op is not None else None
@@ -234,6 +231,10 @@ class Execution:
     def is_member(self, node: str) -> bool:
         """Return whether the node is a cluster node, as opposed to a remote or unknown one."""
         return bool(self._nodes.cluster_id(node))
+
+
+def _relies_on_sbd(device: Device, action: str) -> bool:
+    return device.agent in SBD_AGENTS and action != "on"
 
 
 def _timeout(command: etree._Element) -> int:

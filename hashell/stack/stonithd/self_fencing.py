@@ -10,8 +10,9 @@ is away. If saved announcements disagree, "no watchdog" wins, because it is unkn
 fencers are present, a node without a watchdog must leave the cluster.
 
 A clean stop disarms the watchdog. That is harmless if nothing runs on the node, so its announcement stays valid.
-Otherwise its fencer withdraws the announcement before it exits. The withdrawal holds until the node announces itself
-again, or is fenced in another way. It also applies to an sbd disk, because sbd stops with the node.
+Otherwise its fencer first withdraws the announcement (`withdrawal.py`). The withdrawal holds until the node announces
+itself again, or is fenced in another way. No report of a third node ends it, because that node may have missed the
+stop. It also applies to an sbd disk, because sbd stops with the node.
 """
 
 from __future__ import annotations
@@ -46,6 +47,8 @@ METADATA = AgentMetadata(
 )
 # Marks an entry that comes from the sender's saved state. Only "no watchdog" is shared this way.
 _KEPT = "kept"
+#: In a greeting: the sender acknowledges withdrawals.
+ACKNOWLEDGES = "hashell-acknowledges"
 # Seconds for which a node may lack a watchdog among Pacemaker nodes, because sbd may still be starting.
 _WATCHDOG_GRACE = 10.0
 # Key of the withdrawn timeouts in the state file. No node has this name.
@@ -71,6 +74,9 @@ class SaveWatchdogTimeouts(Effect):
     """
 
     told: Mapping[str, int | None]
+
+    def withdraws(self, node: str) -> bool:
+        return _is_withdrawn(self.told.get(node))
 
 
 def _is_withdrawn(resets_in: int | None) -> TypeGuard[int]:
@@ -124,7 +130,14 @@ class SelfFencing:
         self.has_sbd_disk = False  # a fence device relies on the target's sbd
         self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
         self.resets_in = resets_in  #: the milliseconds after which this node is reset, 0 for never
-        self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
+        self.is_withdrawn = False  #: the greeting asks the peers not to rely on that reset
+        self.nodes: Mapping[str, str] = {}  #: the ids of the configured cluster nodes, by name in lower case
+        self.members: set[str] = set()  #: the nodes in the fencers' group, in lower case
+        self.present: set[str] = set()  #: likewise, the members of the cluster, even those without a fencer
+        self._told: dict[str, int | None] = {}  # the peers' timeouts; None if not announced
+        self._greeted: set[str] = set()  # the members that have greeted since they joined
+        self._met: set[str] = set()  # the nodes that have ever greeted
+        self._heard: dict[str, set[str]] = {}  # by former member, the peers that have shared what they know of it
         self._left_running: dict[str, int] = {}  # overrides both once this node has stopped
         self._unguarded_since: float | None = None
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
@@ -147,7 +160,9 @@ class SelfFencing:
     def greeting(self) -> etree._Element:
         """Build the message that introduces this fencer to its peers and shares the nodes' watchdog timeouts."""
         poke = etree.Element("stonith_command", t=messages.TYPE, st_op="poke")
-        _write_timeout(poke, self._left_running.get(self.local.lower(), self.resets_in))
+        poke.set(ACKNOWLEDGES, "true")
+        own = ~self.resets_in if self.is_withdrawn else self.resets_in
+        _write_timeout(poke, self._left_running.get(self.local.lower(), own))
         for name, resets_in in self._told.items():
             if resets_in is not None:
                 _write_timeout(etree.SubElement(poke, "node", uname=name), resets_in)
@@ -156,30 +171,57 @@ class SelfFencing:
                 _write_timeout(etree.SubElement(poke, "node", {"uname": name, _KEPT: "true"}), resets_in)
         return poke
 
+    def record_members(self, members: Collection[str]) -> None:
+        """Record the nodes in the fencers' group."""
+        before, self.members = self.members, {name.lower() for name in members}
+        self._greeted &= self.members
+        for name in before - self.members:
+            self._heard[name] = set(self._greeted)
+
     def record_greeting(self, sender: str, poke: etree._Element) -> list[Effect]:
         told, known = poke.get(RESETS_IN), self._known
         self._told[sender.lower()] = None if told is None else _read_timeout(poke)
         for node in poke.iterchildren("node"):
             name, resets_in = (node.get("uname") or "").lower(), _read_timeout(node)
-            if node.get(_KEPT):
-                self._before[name] = min(resets_in, self._before.get(name) or 0)  # a withdrawal wins
-            else:
+            if _is_withdrawn(resets_in):
+                if name not in self.members:  # a member reports for itself
+                    self._told[name] = resets_in
+            elif node.get(_KEPT):
+                self._before[name] = min(resets_in, self._before.get(name) or 0)
+            elif not _is_withdrawn(known.get(name)):
                 self._told.setdefault(name, resets_in)
-        return [SaveWatchdogTimeouts(self._known)] if self._known != known else []
+        self._greeted.add(sender.lower())
+        for heard in (self._met, *self._heard.values()):
+            heard.add(sender.lower())
+        return [self.save()] if self._known != known else []
+
+    def save(self) -> SaveWatchdogTimeouts:
+        return SaveWatchdogTimeouts(self._known)
+
+    def runs_hashell(self, node: str) -> bool:
+        return self._known.get(node) is not None
+
+    def list_pacemaker_nodes(self) -> list[str]:
+        """Return the configured nodes whose fencer was last seen to be Pacemaker's."""
+        return sorted(name for name, told in self._known.items() if told is None and name in self.nodes)
 
     def record_stop(self, left_running: Collection[str]) -> list[Effect]:
         """Record this node's clean stop, and stop relying on the watchdogs of the nodes in `left_running`.
 
-        The greeting announces that only for this node. For the others it is only saved, because this fencer will not
-        hear whether they stop too. Their own announcements, or those of a peer that has kept running, replace it.
+        This fencer will not hear whether the others stop too, so it saves their withdrawals in advance.
         """
         known = {**self._known, self.local.lower(): self.resets_in}
         names = (name.lower() for name in left_running)
         # With a disk, sbd resets nodes that announce 0. Remote nodes are never known, as they announce nothing.
         relied_on = {name for name, told in known.items() if told != 0 or self.has_sbd_disk}
         timeouts = {name: known[name] or 0 for name in names if name in relied_on}
-        self._left_running = {name: ~told for name, told in timeouts.items() if not _is_withdrawn(told)}
-        return [SaveWatchdogTimeouts(self._known)] if self._left_running else []
+        self._left_running = {name: told if _is_withdrawn(told) else ~told for name, told in timeouts.items()}
+        return [self.save()] if self._left_running else []
+
+    @property
+    def distrusted(self) -> Collection[str]:
+        """The nodes whose withdrawals `record_stop` has saved."""
+        return self._left_running.keys()
 
     def record_fencing(self, node: str) -> list[Effect]:
         """End the withdrawal of a node's timeout, because the node has been fenced or confirmed to be off.
@@ -190,11 +232,18 @@ class SelfFencing:
         if not _is_withdrawn(told):
             return []
         self._told[node.lower()] = ~told
-        return [SaveWatchdogTimeouts(self._known)]
+        return [self.save()]
 
     def is_disarmed(self, node: str) -> bool:
-        """Return whether a node may have been stopped with resources still running."""
-        return _is_withdrawn(self._known.get(node.lower()))
+        """Return whether another node may have been stopped with resources still running."""
+        return node.lower() != self.local.lower() and _is_withdrawn(self._known.get(node.lower()))
+
+    def may_be_disarmed(self, node: str) -> bool:
+        """Return whether a node is disarmed, or a present node whose fencer is down may be alone in knowing that."""
+        if node.lower() not in self.nodes or node.lower() in self.members:
+            return self.is_disarmed(node)
+        unheard = self.nodes.keys() - self._heard.get(node.lower(), self._met) - {node.lower(), self.local.lower()}
+        return self.is_disarmed(node) or any(map(self.runs_hashell, unheard & self.present))
 
     @property
     def _known(self) -> dict[str, int | None]:

@@ -40,6 +40,7 @@ from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
 from hashell.stack.stonithd.registration import RegistrationResult, change_devices, change_levels
 from hashell.stack.stonithd.self_fencing import MustLeave
+from hashell.stack.stonithd.withdrawal import Withdrawal
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
 from hashell.stack.wire.stonithd.operation import (
@@ -70,6 +71,7 @@ class Fencer(Operations):
         resets_in: int = 0,
     ) -> None:
         super().__init__(local, told, process or Process(), resets_in)
+        self.withdrawal = Withdrawal(self._self_fencing, self._greeting, self._process.mark)
         self._configured: list[DeviceSpec] = []
         self._configured_nodes: list[str] = []
         self._telling = history_sync.HistoryBroadcaster(local, self.history)
@@ -153,6 +155,7 @@ class Fencer(Operations):
         self._self_fencing.have_watchdog = found.have_watchdog
         self._self_fencing.has_sbd_disk = found.has_sbd_disk
         self._self_fencing.only = found.self_fencing
+        self._self_fencing.nodes = {name.lower(): number for name, number in found.nodeids.items()}
         removed = [name for name in self._configured_nodes if name not in found.nodeids]
         self._configured_nodes = list(found.nodeids)
         self._power_watch.is_allowed = found.allows_power_watch
@@ -192,7 +195,7 @@ class Fencer(Operations):
     def handle_clean_stop(self, left_running: Sequence[str]) -> list[Effect]:
         """Handle the completed stop of this node, which has disarmed its watchdog.
 
-        `left_running` is the result of `clean_stop.find_left_running`. If it includes this node, the other fencers are
+        `left_running` is the result of `Withdrawal.list_distrusted`. If it includes this node, the other fencers are
         notified that they must not rely on its watchdog.
         """
         effects = self._self_fencing.record_stop(left_running)
@@ -299,9 +302,11 @@ class Fencer(Operations):
         early = [ident for ident, drive in self._owned.items() if not self._is_excluded(drive.op.target)]
         self._quorate = quorate
         self._ring.update_members(nodes)
+        self._self_fencing.present = {name.lower() for name in nodes}
         self._redundancy.quorum(quorate)
         self._self_fencing.record_exclusions(self._is_excluded, now)
         effects = self._power_ons.handle_quorum(quorate, now or 0.0)
+        effects += self.withdrawal.handle_quorum(is_quorate=quorate)
         for ident, drive in self._owned.items():
             # The target may have fed its watchdog until now, so time since an earlier exclusion no longer counts.
             whole = self._self_fencing.seconds(drive.op.target)
@@ -342,7 +347,8 @@ class Fencer(Operations):
             self._ring.fencer_joined(name, resumed=name in resumed)
             self._redundancy.handle_join(name)
             self._revivals.handle_join(name)
-        effects = self._power_ons.handle_membership(members, joined, left)
+        effects = self.withdrawal.handle_members(members, joined)
+        effects += self._power_ons.handle_membership(members, joined, left)
         if any(name != self.local for name in joined):
             self._announced.clear()
             effects.append(self._greeting())
@@ -389,13 +395,14 @@ class Fencer(Operations):
         return handler(sender, element, at)
 
     def _greeting(self) -> SendPeer:
-        return SendPeer(self._power_ons.add_records(self._build_greeting()))
+        return SendPeer(self.withdrawal.add_request(self._power_ons.add_records(self._build_greeting())))
 
     def _peer_greeting(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         fencer = Process.from_greeting(element)
         if self._ring.identify(sender, fencer):
             self._redundancy.handle_join(sender)
         effects = self._self_fencing.record_greeting(sender, element)
+        effects += self.withdrawal.handle_greeting(sender, element)
         effects += self._power_ons.handle_greeting(sender, element)
         for drive in self._find_owned_operations(sender):
             effects += watchdog_fencing.handle_target_greeting(drive, fencer)
@@ -597,7 +604,7 @@ class Fencer(Operations):
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
             member = self._is_alive(drive.op.target)
-            is_disarmed = self._self_fencing.is_disarmed(drive.op.target)
+            is_disarmed = self._self_fencing.may_be_disarmed(drive.op.target)
             effects = watchdog_fencing.finish_wait(drive, member=member, quorate=self._quorate, is_disarmed=is_disarmed)
             return self._announce_timeout(drive, effects)
         if what == "again":

@@ -44,6 +44,7 @@ from hashell.stack.supervisor.preloading import freeze_heap
 from hashell.stack.supervisor.socket_names import HeldNames
 from hashell.stack.supervisor.state_machine import PACEMAKERD
 from hashell.stack.supervisor.systemd_notify import ServiceManager
+from hashell.stack.watchdog.self_fencing import own_file, read_protection
 from hashell.stack.wire.ipc.frame import abstract_address
 from hashell.stack.wire.ipc.service_names import peer_of, trusted_servers
 
@@ -57,6 +58,7 @@ _PULSE = "sign of life"
 _KEEP = "keep the lock"
 _KEEP_SECONDS = 5.0
 _ASK = "ask the daemons"
+_HELD_SECONDS = 1800.0  # for the rest of a stop that has waited; systemd stops sbd when its timeout expires
 _MEND = "mend"
 _MEND_SECONDS = 1.0
 _ERROR_PAUSE_SECONDS = 0.1
@@ -221,12 +223,20 @@ class NodeProcess:
     def _signalled(self) -> None:
         for number in self._wake_read.recv(4096):
             if number == signal.SIGTERM:
-                self._apply(self._core.stop())
+                self._request_stop()
             elif number == signal.SIGQUIT:
                 self._apply(self._core.stop_now())
             elif number == signal.SIGINT:
                 self._interrupts += 1
-                self._apply(self._core.stop() if self._interrupts == 1 else self._core.stop_now())
+                if self._interrupts == 1:
+                    self._request_stop()
+                else:
+                    self._apply(self._core.stop_now())
+
+    def _request_stop(self) -> None:
+        guard = read_protection(self._settings)
+        self._core.is_guarded = guard.there
+        self._apply(self._core.request_stop(has_sbd_disk=not guard.resets_in))
 
     def _read_faults(self) -> None:
         for daemon, fault, message in receive_reports(self._faults_read):
@@ -251,6 +261,8 @@ class NodeProcess:
             if words:
                 self.last_words = words
             code = os.waitstatus_to_exitcode(status)
+            if name == state_machine.CONTROLLER:  # the record of the watchdog is invalid while pacemakerd restarts
+                self._core.is_guarded |= read_protection(self._settings).there or own_file(self._settings).exists()
             self._apply(self._core.exited(name, code, words, time.monotonic()))
             if self._core.phase in (state_machine.Phase.STOPPING, state_machine.Phase.STOPPED):
                 self._names.release(name)
@@ -276,7 +288,8 @@ class NodeProcess:
     def _read_control_message(self) -> None:
         """Read and act on a message from the pacemakerd child process to the supervisor.
 
-        The message reports that the node is ready, asks for more time to stop, or relays a client's shutdown request.
+        The message reports that the node is ready, asks for more time to stop, gives the result of a stop's check, or
+        relays a client's shutdown request.
         """
         assert self._control is not None
         try:
@@ -293,9 +306,15 @@ class NodeProcess:
             self._become_ready()
         if note.get("waiting"):
             self._apply(self._core.extend_stop(PACEMAKERD))
+        if reason := note.get("obstacle"):
+            self._service.extend_timeout(_HELD_SECONDS, f"the stop waits: {reason}")
+        if check := note.get("passed"):
+            self._apply(self._core.pass_check(state_machine.StopCheck(check)))
+        if note.get("failed"):
+            self._apply(self._core.fail_check())
         if note.get("quit"):
             log.info("a client requested a shutdown of cluster services on this node")
-            self._apply(self._core.stop())
+            self._request_stop()
 
     # -- effects ------------------------------------------------------------------------------------------
 
@@ -338,6 +357,7 @@ class NodeProcess:
         if self._control is not None:
             note = {
                 "state": self._state,
+                "check": self._core.check,
                 "pids": {name: child.pid for name, child in self._core.children.items()},
                 "answered": answered,
                 "silent": self._questions.silent,

@@ -25,8 +25,8 @@ from hashell.model import faults, unresponsive_daemons
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.daemon_base import Daemon
-from hashell.stack.supervisor.state_machine import MEMBERSHIP
-from hashell.stack.watchdog import sbd, self_fencing
+from hashell.stack.supervisor.state_machine import MEMBERSHIP, StopCheck
+from hashell.stack.watchdog import sbd, self_fencing, stop_proof
 from hashell.stack.watchdog.manager import WatchdogManager
 from hashell.stack.watchdog.quorum_loss import QuorumLoss
 from hashell.stack.watchdog.shutdown_vote import ShutdownVote
@@ -49,6 +49,7 @@ _CLIENT = "hashelld"
 _ATTRD = "attrd"
 _ANSWER_SECONDS = 10.0
 _AGAIN_SECONDS = 1.0
+_REPORT_SECONDS = 10.0  # often enough for `status` to show the fault
 
 
 class PacemakerdService(Daemon[None]):
@@ -71,12 +72,16 @@ class PacemakerdService(Daemon[None]):
         self._faults = PublishedAttribute(settings, faults.ATTRIBUTE, private=True)
         self._told: set[str] = set()  # sbd connections that were sent the shutdown_complete state
         self._sbd_knows = False
+        self._check = StopCheck.NONE
+        self._obstacle, self._logged = "", 0.0
         self.serve("pacemakerd", gate=Gate("pacemakerd"))
 
     async def start(self) -> None:
         if self._control is not None:
             self._control.setblocking(False)
             asyncio.get_running_loop().add_reader(self._control, self.heard)
+        if not self.settings.respawned:
+            stop_proof.find_waiver(self.settings).unlink(missing_ok=True)
         await self.listen()
         self.tasks.start(self.track_membership_daemon())
         self.tasks.start(self._silent.keep())
@@ -118,11 +123,35 @@ class PacemakerdService(Daemon[None]):
         if self.state == STOPPING != before and self_fencing.read_protection(self.settings).resets_in:
             self._vote = self.own(ShutdownVote(self.settings))
             self.tasks.start(self._vote.announce())
+        if (check := StopCheck(note.get("check", ""))) is not self._check:
+            self._check = check
+            if self._watchdog is not None:
+                self._watchdog.needs_controller = check is not StopCheck.DISARM
+            if check:
+                self.tasks.start(self._pass_check(check))
         if self.state == COMPLETE != before and self._watchdog is not None:
             self_fencing.publish_reset_timeout(self.settings, self_fencing.read_protection(self.settings).resets_in)
             self._watchdog.stand_down()
             if MEMBERSHIP in self.pids:
                 sbd.stop_if_diskless()  # it would reset the host when membership stops
+
+    async def _pass_check(self, check: StopCheck) -> None:
+        """Notify the supervisor when the fencer lets the stop continue, and report the reason until then."""
+        while self._check is check:
+            is_complete = check is StopCheck.DISARM
+            reason = await stop_proof.find_obstacle(self.settings, is_complete=is_complete)
+            if reason is None and is_complete:
+                self.tell({"failed": True})
+                return
+            if not reason:  # also without an answer, so that a broken node can still stop its resources
+                self.tell({"passed": check})
+                return
+            self.tell({"obstacle": reason})
+            remedy = stop_proof.REMEDY if check is StopCheck.BEGIN else "start the missing nodes"
+            if self._obstacle != reason or time.monotonic() > self._logged + _REPORT_SECONDS:
+                self._obstacle, self._logged = reason, time.monotonic()
+                self.log.error("the stop of this node waits: %s; %s", reason, remedy, extra=faults.RECURRING.extra)
+            await asyncio.sleep(_AGAIN_SECONDS)
 
     # -- requests -----------------------------------------------------------------------------------------
 

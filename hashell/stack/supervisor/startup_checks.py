@@ -112,7 +112,7 @@ def await_sbd(
         if time.monotonic() > deadline:
             if not _is_starting(show) and not sbd.process():
                 raise HashellError(NoSbd())
-            manager.extend_start(seconds + _START_SECONDS, "waiting for sbd to start")
+            manager.extend_timeout(seconds + _START_SECONDS, "waiting for sbd to start")
             deadline = time.monotonic() + seconds
         time.sleep(_SBD_POLL_SECONDS)
 

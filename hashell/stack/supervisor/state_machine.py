@@ -12,7 +12,9 @@
 - Exit code 100, or a fatal error that the daemon reports, stops the node with that code; 101 requests a panic. Once the
   node has been up, membership is restarted despite reported errors, because its file or port may yet be fixed.
 - A stop is clean only if the controller exits cleanly, having moved all resources away. Otherwise the watchdog stays
-  armed, which the other nodes rely on.
+  armed, which the other nodes rely on. An sbd disk would not outlast such a stop, so the node panics instead.
+- Unmanaged resources outlive a clean stop. A node with a watchdog or sbd therefore passes two checks by its fencer: one
+  before the stop begins, and one between the controller's exit and the disarming.
 - A dead controller leaves its resources running, so a new one is started even for a stop, and gets time to connect
   before SIGTERM.
 - When membership dies, its dependent daemons exit or are killed, and all restart in order. The executor stays, so
@@ -119,6 +121,9 @@ DAEMONS: tuple[DaemonSpec, ...] = (
 QDEVICE = DaemonSpec("qdevice", "hashell.stack.qdevice.daemon", privileged=True, on_ring=True, stop_seconds=10.0)
 # added on a node that runs resources and is not embedded
 TICKLE = DaemonSpec("tickle", "hashell.stack.tickle.daemon", privileged=True, stop_seconds=2.0, is_optional=True)
+# The daemons that a stop's last check needs. The attribute manager must not outlast the controller: a peer that boots
+# meanwhile would get this node's `shutdown` attribute without its history, and start the resources without fencing.
+_CHECKING = (MEMBERSHIP, QDEVICE.name, PACEMAKERD, "cib", "stonithd")
 
 
 class Phase(StrEnum):
@@ -126,6 +131,14 @@ class Phase(StrEnum):
     RUNNING = "running"
     STOPPING = "stopping"
     STOPPED = "stopped"
+
+
+class StopCheck(StrEnum):
+    """The fencer's check for which a stop waits."""
+
+    NONE = ""
+    BEGIN = "begin"  # the node still runs as usual
+    DISARM = "disarm"  # its controller has exited
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,6 +198,10 @@ class Supervisor:
     abandoned: bool = False  #: a controller has died, and resources may have outlived it
     stop_respawns: int = _FREE_RESPAWNS  #: how many controllers may still be started for the stop
     tolerated_pause: float = 0.0  #: seconds for which this host or a peer may stall; extends every stop timeout
+    is_guarded: bool = False  #: a watchdog or sbd can reset this host; current at a stop and the controller's exit
+    loses_sbd: bool = False  #: a requested stop ends an sbd that has a disk, however that stop goes
+    check: StopCheck = StopCheck.NONE
+    is_unclean: bool = False  #: the stop has failed to pass its last check
     children: dict[str, _Child] = field(init=False)
 
     def __post_init__(self) -> None:
@@ -258,6 +275,7 @@ class Supervisor:
         child.pid, child.connecting, child.ended = 0, False, True
         if name == CONTROLLER and code == STOPPED_EARLY and not self.abandoned:
             code = ExitCode.OK
+            self.is_guarded &= self.phase is Phase.RUNNING  # it has neither started resources nor armed the watchdog
         self.abandoned |= name == CONTROLLER and (code != ExitCode.OK or self.phase is Phase.RUNNING)
         effects: list[Effect] = [self._log_exit(name, code, words)]
         if code == ExitCode.PANIC:
@@ -305,7 +323,7 @@ class Supervisor:
         child = self.children[rest]
         if verb == "respawn" and not child.pid and child.waiting:
             child.waiting = False
-            is_needed = self.phase is Phase.RUNNING or (self._controller_works() and self._may_help(child))
+            is_needed = self.phase is Phase.RUNNING or (self._needs_daemons() and self._may_help(child))
             return [Spawn(rest)] if is_needed else []
         if verb == "connected" and child.connecting:
             child.connecting = False
@@ -315,6 +333,34 @@ class Supervisor:
             return [LogLine("warning", f"{rest} did not stop in time; killing it"), Kill(rest)]
         return []
 
+    def request_stop(self, *, has_sbd_disk: bool) -> list[Effect]:
+        """Handle the administrator's request to stop, which on a guarded host waits for `pass_check`."""
+        if self.phase is not Phase.RUNNING:
+            return []
+        if not self.is_guarded or CONTROLLER not in self.children:
+            return self.stop()
+        self.loses_sbd = has_sbd_disk
+        self.check = StopCheck.BEGIN
+        return [ReportState(Phase.RUNNING.value)]
+
+    def pass_check(self, check: StopCheck) -> list[Effect]:
+        """Continue the stop, if it still waits for this check."""
+        if check is not self.check or check is StopCheck.NONE:
+            return []
+        self.check = StopCheck.NONE
+        if check is StopCheck.BEGIN:
+            return self.stop()
+        self.loses_sbd = False
+        return [ReportState(COMPLETE), *self._stop_next()]
+
+    def fail_check(self) -> list[Effect]:
+        """Continue the stop with the watchdog armed, because the last check cannot be completed."""
+        if self.check is not StopCheck.DISARM:
+            return []
+        self.check, self.is_unclean = StopCheck.NONE, True
+        text = "cannot notify the other nodes that resources may keep running here; this host will be reset"
+        return [LogLine("error", text), *self._stop_next()]
+
     def stop(self, exit_code: int = ExitCode.OK) -> list[Effect]:
         """Begin a graceful shutdown of the node's daemons, after which the supervisor exits with `exit_code`.
 
@@ -323,6 +369,7 @@ class Supervisor:
         if self.phase in (Phase.STOPPING, Phase.STOPPED):
             return []
         self.phase, self.exit_code, self.ring_lost = Phase.STOPPING, exit_code, False
+        self.check = StopCheck.NONE
         effects: list[Effect] = [ReportState(STOPPING), CancelTimer("ring grace")]
         controller = self._controller_for_stop()
         for name, child in self.children.items():
@@ -339,7 +386,7 @@ class Supervisor:
 
     def stop_now(self) -> list[Effect]:
         """Kill all daemons instead of waiting for a graceful stop."""
-        self.stop_respawns = 0
+        self.stop_respawns, self.check, self.loses_sbd = 0, StopCheck.NONE, False
         effects = self.stop()
         running = [child for child in self.children.values() if child.pid]
         for child in running:
@@ -349,13 +396,13 @@ class Supervisor:
     def unresponsive(self, name: str) -> list[Effect]:
         """Kill a hung daemon, so that it is restarted."""
         child = self.children.get(name)
-        if child is None or not child.pid or self.phase is not Phase.RUNNING:
+        if child is None or not child.pid or not (self.phase is Phase.RUNNING or self.check):
             return []
         return [LogLine("error", f"{name} is not responding; killing and restarting it"), Kill(name)]
 
     def resumes(self, name: str) -> bool:
         """Return whether a daemon is being started on an already running node, as opposed to at node startup."""
-        return self.children[name].again or self._runs(CONTROLLER)
+        return self.children[name].again or self._runs(CONTROLLER) or self.check is StopCheck.DISARM
 
     # -- rules --------------------------------------------------------------------------------------------
 
@@ -368,8 +415,12 @@ class Supervisor:
             return self._respawn(child)
         effects: list[Effect] = [CancelTimer(f"kill {name}")]
         if name != CONTROLLER:
-            return effects + self._stop_next()
+            return effects + (self.fail_check() if self.check and not self._can_check() else self._stop_next())
+        if code == ExitCode.OK and self.is_guarded:
+            self.check = StopCheck.DISARM
+            return effects + ([ReportState(STOPPING), *self._stop_next()] if self._can_check() else self.fail_check())
         if code == ExitCode.OK:
+            self.loses_sbd = False
             return [*effects, ReportState(COMPLETE), *self._stop_next()]
         if code not in (ExitCode.FATAL, ExitCode.PANIC) and (controller := self._controller_for_stop()):
             return effects + controller
@@ -394,6 +445,13 @@ class Supervisor:
     def _controller_works(self) -> bool:
         return self._runs(CONTROLLER) or (CONTROLLER in self.children and self.children[CONTROLLER].connecting)
 
+    def _needs_daemons(self) -> bool:
+        return self._controller_works() or self.check is StopCheck.DISARM
+
+    def _can_check(self) -> bool:
+        service = self.children.get(PACEMAKERD)
+        return self._has_ring() and (service is None or bool(service.pid or service.waiting))
+
     def _has_ring(self) -> bool:
         return self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
 
@@ -406,10 +464,12 @@ class Supervisor:
         if not self._may_help(child):
             return False
         child.quick_deaths = child.quick_deaths + 1 if now - child.started < QUICK_DEATH_SECONDS else 0
-        return self._runs(CONTROLLER) and child.quick_deaths <= RESPAWN_LIMIT
+        return (self._runs(CONTROLLER) or bool(self.check)) and child.quick_deaths <= RESPAWN_LIMIT
 
     def _may_help(self, child: _Child) -> bool:
         if child.terminating or child.spec.name in (MEMBERSHIP, CONTROLLER):
+            return False
+        if self.check is StopCheck.DISARM and child.spec.name not in _CHECKING:
             return False
         return not child.spec.on_ring or self._has_ring()
 
@@ -452,6 +512,8 @@ class Supervisor:
     def _stop_next(self) -> list[Effect]:
         for name in reversed(self.children):
             child = self.children[name]
+            if self.check and name in _CHECKING:
+                return []
             if child.connecting or (child.pid and child.terminating):
                 return []
             if not child.pid:
@@ -459,6 +521,8 @@ class Supervisor:
             child.terminating = True
             return [Terminate(name), self._set_kill_timer(child)]
         self.phase = Phase.STOPPED
+        if self.loses_sbd and (self.abandoned or self.is_unclean):
+            return [Panic("resources may still run, and the other nodes rely on sbd, which stops with this node")]
         return [Exit(self.exit_code)]
 
     def _set_kill_timer(self, child: _Child) -> SetTimer:
@@ -482,7 +546,7 @@ class Supervisor:
                 assert not child.waiting
         if self.phase is Phase.STOPPED:
             assert not any(child.pid for child in self.children.values())
-        if self.phase is Phase.STOPPING:
+        if self.phase is Phase.STOPPING and not self.check:
             assert (
                 sum(1 for child in self.children.values() if child.pid and (child.terminating or child.connecting)) == 1
             )

@@ -31,8 +31,8 @@ class ServiceManager:
         """Report that startup is complete."""
         self._send(f"READY=1\nSTATUS={status}")
 
-    def extend_start(self, seconds: float, status: str) -> None:
-        """Ask systemd to let the start take at least `seconds` from now."""
+    def extend_timeout(self, seconds: float, status: str) -> None:
+        """Ask systemd to let the start or stop take at least `seconds` from now."""
         self._send(f"EXTEND_TIMEOUT_USEC={round(seconds * 1e6)}\nSTATUS={status}")
 
     def stopping(self) -> None:

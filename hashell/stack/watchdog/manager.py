@@ -19,6 +19,7 @@ from hashell.stack.fault_reports import report_fault
 from hashell.stack.watchdog.device import Watchdog
 from hashell.stack.watchdog.feed_policy import FeedPolicy
 from hashell.stack.watchdog.self_fencing import own_device, own_file, publish_reset_timeout
+from hashell.stack.watchdog.stop_proof import read_informed
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.cpg import group_name
@@ -61,6 +62,7 @@ class WatchdogManager:
         self._votes: VotequorumClient | None = None
         self._node = 0
         self._over = False
+        self.needs_controller = True  #: false while a clean stop waits for the peers' acknowledgements
         self._refusal = ""  # the last logged reason for having no watchdog
 
     async def follow(self) -> None:
@@ -204,7 +206,12 @@ class WatchdogManager:
             report_fault(_NOT_ARMED.end())
 
     async def _is_healthy(self) -> bool:
-        """Return whether this node has quorum and its controller has joined the controllers' CPG group."""
+        """Return whether this node has quorum and its controller has joined the controllers' CPG group.
+
+        An armed watchdog is also fed while no other node can count on its reset.
+        """
+        if self._keeper.armed and read_informed(self._settings).is_proved:
+            return True
         if self._groups is None or self._votes is None:
             self._groups = CpgClient(self._settings, on_deliver=_ignore, on_confchg=_ignore)
             self._votes = VotequorumClient(self._settings)
@@ -216,7 +223,7 @@ class WatchdogManager:
             self._disable()
             self._refuse("watchdog fencing needs a third vote: in a two-node split, both nodes keep quorum")
         members = [member.nodeid for member in await self._groups.members(_GROUP)]
-        return self._node in members and bool(info.flags & INFO_QUORATE)
+        return (self._node in members or not self.needs_controller) and bool(info.flags & INFO_QUORATE)
 
     async def _disconnect(self) -> None:
         clients, self._groups, self._votes = (self._groups, self._votes), None, None

@@ -13,7 +13,7 @@ from hashell.model.ring_timing import RingTiming
 from hashell.ra.agent_types import AgentJob, FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent, SendPeer
 from hashell.stack.stonithd import reboot_detection
-from hashell.stack.stonithd.clean_stop import find_left_running
+from hashell.stack.stonithd.clean_stop import StopSurvey, survey_stop
 from hashell.stack.stonithd.configuration import concerns_fencing
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
@@ -21,6 +21,7 @@ from hashell.stack.stonithd.power_on import SavePowerOns
 from hashell.stack.stonithd.power_watch import ReportPowerOff, WatchNodes
 from hashell.stack.stonithd.self_fencing import AGENT, SaveWatchdogTimeouts
 from hashell.stack.stonithd.state_machine import Fencer
+from hashell.stack.stonithd.withdrawal import SaveInformed
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.peers.peer_cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink
@@ -58,6 +59,8 @@ class FencerProcess(Process):
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process, self.node.read_watchdog())
+        self.core.withdrawal.restore(self.node.informed)
+        self._saving: SaveWatchdogTimeouts | None = None
         self._configuring = False
         self.link = PeerLink(self, self._handle_message, self._peers, self._ring_changed)
         watch = self.node.processes["membership"].silences
@@ -68,6 +71,7 @@ class FencerProcess(Process):
             KillRun: lambda asked: self.world.power.abort(self._jobs.pop(asked.run, None)),
             FetchMetadata: self._fetch,
             SaveWatchdogTimeouts: self._keep,
+            SaveInformed: lambda asked: setattr(self.node, "informed", asked),
             SavePowerOns: lambda asked: setattr(self.node.machine, "power_ons", asked.records),
             WatchNodes: lambda asked: watch.report_watched(asked.node_ids),
             ReportPowerOff: lambda asked: watch.report_off(asked.numbers),
@@ -81,11 +85,15 @@ class FencerProcess(Process):
 
     def shutdown(self) -> None:
         if self.ready and self.core.uses_watchdogs and self.node.has_completed_stop:
-            manager, left_running = self.node.processes.get("cib"), [self.node.name]
-            if manager is not None and manager.ready:
-                left_running = find_left_running(copy_tree(manager.core.document), self.node.name, self.node.epoch)
-            self.perform(self.core.handle_clean_stop(left_running))
+            distrusted = self.core.withdrawal.list_distrusted(self.survey_stop(is_complete=True))
+            self.perform(self.core.handle_clean_stop(distrusted))
         super().shutdown()
+
+    def survey_stop(self, *, is_complete: bool) -> StopSurvey:
+        manager, node = self.node.processes.get("cib"), self.node
+        if manager is None or not manager.ready:
+            return StopSurvey((node.name,) if is_complete else ())
+        return survey_stop(copy_tree(manager.core.document), node.name, node.epoch, is_complete=is_complete)
 
     def now(self) -> InputContext:
         world, node = self.world, self.node
@@ -147,7 +155,15 @@ class FencerProcess(Process):
             self.perform(self.core.configure(found, self.node.monotonic))
 
     def _keep(self, asked: SaveWatchdogTimeouts) -> None:
-        self.node.machine.watchdogs = asked.told
+        self._saving, disk = asked, self.node.machine.disk
+
+        def write() -> None:
+            if self.alive and not disk.error:
+                self.node.machine.watchdogs = asked.told
+                if self._saving is asked:
+                    self.take(lambda: self.perform(self.core.withdrawal.handle_saved(asked)))
+
+        disk.complete(write)
 
     # -- agents ----------------------------------------------------------------------------------------------
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.stonithd.clean_stop import find_left_running
+from hashell.stack.stonithd.clean_stop import survey_stop
 
 AGENT, DEVICE = 'class="ocf" provider="heartbeat" type="Dummy"', 'class="stonith" type="fence_test"'
 
@@ -47,7 +47,7 @@ def build_cib(runs_on, *, agent=AGENT, operation="start", **settings):
     ],
 )
 def test_only_resources_that_outlive_a_stop_count(cib, nodes):
-    assert find_left_running(cib, "n1", 1_700_000_000) == nodes
+    assert list(survey_stop(cib, "n1", 1_700_000_000).left_running) == nodes
 
 
 @pytest.mark.parametrize(
@@ -59,4 +59,4 @@ def test_absent_peer_counts_only_if_its_clean_stop_left_a_resource_running(opera
     cib = build_cib("n2", operation=operation, cluster="maintenance-mode=true")
     state = cib.find("status/node_state[@id='2']")
     state.attrib.update({"in_ccm": "false", "crmd": "offline", "join": "down", "expected": expected})
-    assert find_left_running(cib, "n1", 1_700_000_000) == nodes
+    assert list(survey_stop(cib, "n1", 1_700_000_000).left_running) == nodes

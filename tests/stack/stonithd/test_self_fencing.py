@@ -426,14 +426,6 @@ def test_last_node_to_stop_is_not_assumed_to_be_reset_if_it_ran_unmanaged_resour
     assert waited(bus)[1] == REFUSED
 
 
-def test_node_with_unmanaged_resources_that_is_lost_while_a_peer_is_stopped_counts_as_fenced():
-    bus = cluster(*NAMES)
-    stop(bus, "n1", "n3")
-    bus.kill("n3")
-    start(bus, "n1")
-    assert waited(bus)[1] == ("0", "0")
-
-
 def test_older_releases_read_a_disarmed_watchdog_as_a_missing_one():
     fencing = SelfFencing("n3", {}, 5000)
     fencing.record_stop(["n3"])

@@ -225,7 +225,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "stonithd/daemon.py": {
         "cannot determine whether resources": STOPPING,
         "cannot save the unfinished reboots": LogOnly("only a restart of the fencer would lose them"),
-        "cannot save the nodes' watchdog timeouts": LogOnly("safe: a watchdog that is not recorded is not trusted"),
+        "cannot save the nodes' watchdog timeouts": LogOnly("a stop that needs the record reports its wait"),
         "lost the connection": RECONNECTS,
         "could not be run": DEVICES,
         "resetting it now": STOPPING,
@@ -259,6 +259,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "did not stop in time": STOPPING,
         "is not responding": UNRESPONSIVE,
         "stopping without a controller": STOPPING,
+        "this host will be reset": STOPPING,
     },
     "tickle/daemon.py": {
         "cannot abort the connections": LogOnly("concerns one move; the sockets stay until their server closes them"),

@@ -98,6 +98,8 @@ _FENCER = (
     AccessEntry("st_query", MEMBERS, "lists devices, with their parameters for root and hacluster only"),
     AccessEntry("st_fence_history", MEMBERS, "reads the fencing history"),
     AccessEntry("st_power_state", MEMBERS, "asks a node's fence devices whether the node is on"),
+    AccessEntry("st_check_stop", MEMBERS, "asks whether this node may stop with its resources running"),
+    AccessEntry("st_withdraw_watchdog", CLUSTER, "makes the other nodes stop relying on this node's watchdog"),
     AccessEntry("st_execute", MEMBERS, "asks a device for its status or its list"),
     AccessEntry(
         "st_execute, other actions",

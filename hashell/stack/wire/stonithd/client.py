@@ -30,6 +30,8 @@ from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
 _RESULT = ("op-status", "rc-code", "exit-reason", "st_rc")
 NOTIFICATIONS = ("st_notify_fence", "st_notify_history", "st_notify_history_synced")
 _SLACK = 60.0
+#: The requests with which hashelld asks its own fencer whether the node may stop, and may then disarm its watchdog.
+CHECK_STOP, WITHDRAW = "st_check_stop", "st_withdraw_watchdog"
 
 
 @dataclass(frozen=True)
@@ -220,6 +222,16 @@ class FencerClient:
         """
         answer = await self._call("st_power_state", etree.Element("st_power_state", st_target=node), timeout=timeout)
         return read_power_state(answer)
+
+    async def find_stop_obstacle(self, *, is_complete: bool) -> str:
+        """Return why this node must not stop yet, or ''. Only hashell's fencer knows this request.
+
+        Pass `is_complete` after the controller has exited. The fencer then withdraws the watchdog timeout if needed.
+        """
+        outcome = _outcome(await self._call(WITHDRAW if is_complete else CHECK_STOP, None))
+        if outcome.status == ExecStatus.INVALID:  # the fencer of the previous release, during a package upgrade
+            return ""
+        return "" if outcome.ok else outcome.why
 
     async def register_device(self, ident: str, agent: str, params: Mapping[str, str]) -> FenceOutcome:
         data = etree.Element("st_device_id", {"id": ident, "st_origin": "hashell", "agent": agent})

@@ -1,0 +1,157 @@
+"""Stops in maintenance mode under watchdog fencing: no planned stop resets a host, and no resource starts twice.
+
+The assertions read the machines, not the fencers' records.
+"""
+
+from __future__ import annotations
+
+from itertools import permutations
+
+import pytest
+
+from tests.simulation.combined_scenario import CombinedScenario
+from tests.simulation.script import COMBINED, Settings, Step
+
+
+class Site:
+    """A cluster in maintenance mode. `home` runs the resource `a`, and `peers` are the other nodes."""
+
+    def __init__(self, nodes=3, voters=0):
+        settings = Settings(nodes, voters, site=COMBINED, token=300, fencing="watchdog")
+        self.scenario = CombinedScenario(settings)
+        self.scenario.begin()
+        self.cluster, self.net = self.scenario.cluster, self.scenario.net
+        self.resource = self.scenario.site.single[0]
+        self.net.run(5)
+        (self.home,) = self.list_holders()
+        self.peers = [node for node in self.cluster.nodes.values() if node is not self.home]
+        self.cluster.judge.touch(*self.cluster.nodes)
+
+    def list_holders(self):
+        return [node for node in self.cluster.nodes.values() if self.resource in node.machine.active]
+
+    def operate(self, name, through, **arguments):
+        arguments |= {"through": through.name, "wait": 3.0}
+        self.scenario.perform(Step("operation", name, {key: [value] for key, value in arguments.items()}))
+
+    def begin_maintenance(self):
+        self.operate("maintenance-on", self.home, subject="cluster")
+
+    def end_maintenance(self, through):
+        self.operate("maintenance-off", through, subject="cluster")
+        self.net.run(60)
+
+    def stop(self, node, seconds=20):
+        self.cluster.judge.allow_shutdown(node)
+        node.stop()
+        self.net.run(seconds)
+
+    def list_resets(self):
+        return [line for line in self.cluster.log if "the watchdog resets" in line or "panic of" in line]
+
+    def assert_left_alone(self):
+        assert not self.home.up
+        assert not self.list_resets()
+        assert self.list_holders() == [self.home]
+
+
+@pytest.fixture
+def site():
+    site = Site()
+    site.begin_maintenance()
+    return site
+
+
+def test_node_that_stops_while_it_is_cut_off_is_reset(site):
+    site.net.partition((site.home.id,), tuple(node.id for node in site.peers))
+    site.stop(site.home)
+    site.end_maintenance(site.peers[0])
+    assert site.list_resets()
+    assert len(site.list_holders()) == 1
+
+
+def test_node_that_is_cut_off_as_its_controller_exits_is_reset(site):
+    site.stop(site.home, 0)
+    assert site.net.run_until(lambda: "crmd" not in site.home.processes, 10)
+    site.net.partition((site.home.id,), tuple(node.id for node in site.peers))
+    site.net.run(20)
+    site.end_maintenance(site.peers[0])
+    assert site.list_resets()
+    assert len(site.list_holders()) == 1
+
+
+def test_fencer_that_dies_during_the_stop_is_restarted_to_notify_the_peers(site):
+    site.stop(site.home, 0)
+    assert site.net.run_until(lambda: "crmd" not in site.home.processes, 10)
+    site.home.kill("stonithd")
+    site.net.run(20)
+    site.end_maintenance(site.peers[0])
+    site.assert_left_alone()
+
+
+@pytest.mark.parametrize("pause", [0, 20])
+@pytest.mark.parametrize("order", list(permutations(range(3)))[::2])
+def test_whole_cluster_stops_without_a_reset_and_waits_for_the_holder(site, order, pause):
+    nodes = [site.home, *site.peers]
+    for index in order:
+        site.stop(nodes[index], pause)
+    site.net.run(30)
+    assert not site.cluster.up()
+    for node in site.peers:
+        node.boot()
+    site.net.run(30)
+    site.end_maintenance(site.peers[0])
+    site.assert_left_alone()
+
+
+def test_peer_that_was_down_learns_of_the_stop_from_one_that_has_rebooted(site):
+    absent, witness = site.peers
+    absent.power_off()
+    site.net.run(10)
+    site.stop(site.home, 0)
+    assert site.net.run_until(lambda: not site.home.up, 60)
+    witness.power_off()
+    absent.boot()
+    site.net.run(3)
+    witness.boot()
+    site.net.run(30)
+    site.end_maintenance(absent)
+    site.assert_left_alone()
+
+
+def test_stop_waits_until_a_peer_has_the_withdrawal_on_disk(site):
+    for node in site.peers:
+        node.machine.disk.blocked = []
+    site.stop(site.home, 30)
+    assert site.home.up
+    site.peers[0].machine.disk.resume()
+    site.net.run(20)
+    site.assert_left_alone()
+
+
+@pytest.mark.parametrize("is_noticed", [False, True])
+def test_stop_waits_for_a_crashed_peer_that_could_form_a_quorum_with_the_voter(is_noticed):
+    site = Site(nodes=2, voters=1)
+    site.begin_maintenance()
+    (peer,) = site.peers
+    peer.power_off()
+    site.net.run(10 * is_noticed)
+    site.stop(site.home, 30)
+    assert site.home.up
+    assert ("crmd" in site.home.processes) == is_noticed
+    peer.boot()
+    site.net.run(40)
+    site.end_maintenance(peer)
+    site.assert_left_alone()
+
+
+def test_end_of_the_maintenance_lets_a_waiting_stop_continue():
+    site = Site(nodes=2, voters=1)
+    site.stop(site.peers[0])
+    site.begin_maintenance()
+    site.stop(site.home)
+    assert site.home.up
+    site.end_maintenance(site.home)
+    assert not site.home.up
+    assert not site.list_holders()
+    assert not site.list_resets()

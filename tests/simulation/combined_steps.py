@@ -27,7 +27,7 @@ _LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
 _SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "dead_host")
 _SUDDEN += ("killed_daemon", "killed_controller", "failing_agent")
 #: The steps that take a whole host or its vote away. The first of them choose their own victims.
-_UNAIMED = ("loss_of_the_dc", "cut", "inbound_loss", "bad_network", "voter_fault", "remove")
+_UNAIMED = ("loss_of_the_dc", "cut", "inbound_loss", "bad_network", "voter_fault", "bridge", "remove")
 _HOST_STEPS = (*_UNAIMED, *_LOSSES, "flapping", "frozen_daemon", "killed_daemon", "killed_controller", "orderly_stop")
 _HOST_STEPS += ("restart_node", "fence", "standby", "standby-until-reboot")
 #: The steps that usually lead to an event, and the resource at whose node they aim.

@@ -15,6 +15,7 @@ from lxml import etree
 from hashell.model.cib.document import Rc
 from hashell.model.witness import WitnessState
 from hashell.stack.cib import admin_epoch, commit_waits, patchset_checks, receipts
+from hashell.stack.cib.term_reports import TermReports, may_write_alone
 from hashell.stack.cib.write_quorum import Partition, Verdict, WriteQuorum
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
@@ -39,8 +40,8 @@ class HeldChange:
     reply: etree._Element
     patch: etree._Element | None  #: None if the client waits for the commit of the whole CIB
     term: int
-    needs_disk: bool = True  #: false for tickets, which are never stored
-    has_tickets: bool = False
+    needs_disk: bool = True  #: false for tickets, whose commands must not fail because of a disk
+    tickets: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)
@@ -66,6 +67,7 @@ class Commits:
         self, node: str, release: Callable[[HeldChange], list[Effect]], get_cib: Callable[[], etree._Element]
     ) -> None:
         self.partition = Partition()
+        self.term_reports = TermReports(get_cib())
         self._node, self._release, self._get_cib = node, release, get_cib
         self._polls: dict[str, _Poll] = {}
         self._run = ""  #: distinguishes this process's labels from those of its predecessor
@@ -103,6 +105,9 @@ class Commits:
 
     def set_witness(self, state: WitnessState | None, current_term: int) -> list[Effect]:
         """Record the voter's state. Its receipt for a term is part of that."""
+        return self.term_reports.handle_witness(state) + self._follow_witness(state, current_term)
+
+    def _follow_witness(self, state: WitnessState | None, current_term: int) -> list[Effect]:
         partition = self.partition
         before, partition.witness = partition.witness, state
         if state == before:
@@ -120,7 +125,7 @@ class Commits:
         self._polls = {label: poll for label, poll in self._polls.items() if poll.change is not None}
         return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS), *self._repeat_all()]
 
-    def settle(self) -> None:
+    def settle(self) -> list[Effect]:
         """Record that the cluster membership has been unchanged long enough to count as stable.
 
         The CIB manager takes this into account when it decides whether enough nodes have stored a change to commit it.
@@ -131,6 +136,11 @@ class Commits:
             partition.ran_alone = True
         if partition.is_complete:
             self._is_term_due = False
+        if not (partition.is_quorate and partition.needs_witness):
+            return self._end_changes()
+        # Also without a departure: this node may have started alone, and its peer may be one idle increment ahead.
+        self._is_term_due = True
+        return self.record_change() if may_write_alone(self._get_cib(), partition.members) else []
 
     def outrank_departed(self, cib: etree._Element) -> list[Effect]:
         """Start an increment of `admin_epoch` if one is due because a node has left the cluster.
@@ -151,13 +161,23 @@ class Commits:
 
     def hold(self, change: HeldChange) -> list[Effect]:
         """Withhold a client's reply while the cluster members are asked to confirm that they stored its CIB change."""
-        return self._ask(_Poll(change))
+        return self._set_changing(is_changing=True) + self._ask(_Poll(change))
 
-    @property
-    def holds_revocation(self) -> bool:
-        """Whether the reply to a change that may revoke a ticket is being withheld."""
-        patches = (poll.change.patch for poll in self._polls.values() if poll.change is not None)
-        return any(patch is not None and patchset_checks.may_revoke_ticket(patch) for patch in patches)
+    def record_change(self) -> list[Effect]:
+        """Have the voter exclude the nodes that miss a change, even if no client waits for its commit."""
+        partition = self.partition
+        if partition.has_majority or partition.is_changing:
+            return []
+        self._is_term_due |= partition.needs_witness
+        return self._set_changing(is_changing=True)
+
+    def _end_changes(self) -> list[Effect]:
+        is_waiting = any(poll.change is not None for poll in self._polls.values())
+        return self._set_changing(is_changing=False) if self.partition.has_majority and not is_waiting else []
+
+    def _set_changing(self, *, is_changing: bool) -> list[Effect]:
+        self.partition.is_changing = is_changing
+        return self.term_reports.handle_changing(is_changing=is_changing)
 
     def recheck(self, cib: etree._Element) -> list[Effect]:
         """Fail the unacknowledged client changes that were lost when a peer's CIB replaced the local one."""
@@ -214,7 +234,8 @@ class Commits:
         self._count += 1
         label = f"{self._run}-{self._count}"
         self._polls[label] = _Poll(poll.change, poll.age)
-        effects: list[Effect] = [SendPeer(receipts.build_request(label), None)]
+        tickets = poll.change.tickets if poll.change is not None else ()
+        effects: list[Effect] = [SendPeer(receipts.build_request(label, tickets), None)]
         if not self._is_ticking:
             self._is_ticking = True
             effects.append(SetTimer(TICK_TIMER, _TICK_SECONDS))
@@ -227,7 +248,7 @@ class Commits:
         tally, waits_for_all = WriteQuorum(self.partition, own, poll.answers), poll.age < _GRACE_SECONDS
         if (change := poll.change) is not None:
             verdict = tally.judge_change(
-                change.term, needs_disk=change.needs_disk, has_tickets=change.has_tickets, waits_for_all=waits_for_all
+                change.term, needs_disk=change.needs_disk, has_tickets=bool(change.tickets), waits_for_all=waits_for_all
             )
             if change.patch is None:
                 verdict = self._judge_wait(tally, verdict, waits_for_all=waits_for_all)
@@ -277,7 +298,7 @@ class Commits:
             change.reply.set("cib_rc", str(int(rc)))
         if caveat:
             change.reply.set(messages.CAVEAT, caveat)
-        return self._release(change)
+        return self._release(change) + self._end_changes()
 
     def _describe_missing(self, poll: _Poll) -> str:
         own = poll.answers.get(self._node)

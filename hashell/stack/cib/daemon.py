@@ -16,14 +16,15 @@ from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import compact
-from hashell.model.witness import CAUGHT_UP_KEY, TERM_KEY, WITNESS_KEY, WitnessState
+from hashell.model.witness import CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report
-from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaughtUp, ReportTerm, SaveTickets, WriteDisk
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
+from hashell.stack.cib.ticket_file import TicketFile
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
@@ -57,7 +58,10 @@ class CibDaemon(Daemon[CibCore]):
         self._loaded = storage.load(HIGHEST_SCHEMA if settings.embedded else schema_of_tools(_SCHEMAS))
         snapshot = Snapshot(settings.cib_snapshot)
         self._unwritten = snapshot.load() if settings.resumes else None
-        self._writer = DiskWriter(storage, on_result=self._disk_written, snapshot=snapshot)
+        self._writer = DiskWriter(
+            storage, on_result=self._disk_written, snapshot=snapshot, on_snapshot=self._snapshot_saved
+        )
+        self._tickets = TicketFile(settings.ticket_records, settings.supervisor_id)
         self._reachable = 0
         self.link = self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
@@ -67,8 +71,9 @@ class CibDaemon(Daemon[CibCore]):
         self.actions |= {
             NotifyClients: self._notify,
             WriteDisk: self._write,
+            SaveTickets: lambda effect: self._tickets.save(effect.records),
             ReportCaughtUp: lambda _effect: self._witness.set(CAUGHT_UP_KEY, 1),
-            ReportTerm: lambda effect: self._witness.set(TERM_KEY, effect.term),
+            ReportTerm: self._report_term,
             KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
         }
 
@@ -85,11 +90,11 @@ class CibDaemon(Daemon[CibCore]):
             groups=unix_groups,
             unguarded=lambda: "" if self.settings.embedded else self_fencing.find_watchdog_problem(self.settings),
             is_provisional=(unwritten or loaded).is_provisional,
-            has_changed_tickets=(unwritten or loaded).has_changed_tickets,
+            revocations=loaded.revocations,
             list_discarded=self._writer.list_discarded,
             measure_stall=self._writer.measure_stall,
         )
-        return core, core.restore_unwritten(unwritten.document) if unwritten else []
+        return core, core.resume(unwritten.document if unwritten else None, self._tickets.load(), self.now())
 
     async def start_serving(self) -> None:
         await self.listen()
@@ -181,14 +186,19 @@ class CibDaemon(Daemon[CibCore]):
 
     def _write(self, effect: WriteDisk) -> None:
         self._writer.write(
-            effect.document,
-            effect.serial,
-            is_provisional=effect.is_provisional,
-            has_changed_tickets=effect.has_changed_tickets,
+            effect.document, effect.serial, is_provisional=effect.is_provisional, revocations=effect.revocations
         )
 
     def _disk_written(self, serial: int, error: str) -> None:
         self.deliver(lambda core: core.disk_written(serial, error))
+
+    def _snapshot_saved(self, term: int | None) -> None:
+        self.deliver(lambda core: core.snapshot_saved(term))
+
+    def _report_term(self, effect: ReportTerm) -> None:
+        self._witness.set(KEPT_TERM_KEY, effect.kept_term)
+        self._witness.set(CHANGING_KEY, int(effect.is_changing))
+        self._witness.set(TERM_KEY, effect.term)
 
     def _notify(self, effect: NotifyClients) -> None:
         text = compact(effect.element)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.effects import Effect
 
 
@@ -27,7 +28,14 @@ class WriteDisk(Effect):
     document: etree._Element
     serial: int = 0
     is_provisional: bool = False  #: it has changes that no majority of the nodes has seen
-    has_changed_tickets: bool = False  #: this node has changed a ticket without a majority
+    revocations: TicketRecords | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class SaveTickets(Effect):
+    """A request to save the ticket records in the run directory, before any later effect."""
+
+    records: TicketRecords
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,9 +47,11 @@ class KeepDiscarded(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReportTerm(Effect):
-    """A request to pass the term on this node's disk to the membership daemon. It supersedes earlier requests."""
+    """A request to pass this node's term to the membership daemon. It supersedes earlier requests."""
 
-    term: int
+    term: int  #: on disk
+    kept_term: int  #: of the CIB with which a restarted CIB manager would continue, which the disk may lack
+    is_changing: bool  #: the voter must require `term`, because it may mark more than a departure
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,6 +39,7 @@ class Partition:
     ran_alone: bool = False  #: it had quorum without a majority of the nodes, and has only grown since
     base_term: int = 0  #: the local term before the increments of this membership
     witness: WitnessState | None = None
+    is_changing: bool = False  #: a change is being committed, or the partition may have one that a majority lacks
 
     @property
     def majority(self) -> int:
@@ -57,6 +58,11 @@ class Partition:
     def has_write_quorum(self) -> bool:
         """Whether the CIB managers are a majority, if need be together with the voter."""
         return len(self.members) + self.has_witness >= self.majority
+
+    @property
+    def needs_witness(self) -> bool:
+        """Whether the CIB managers are a majority only together with the voter."""
+        return self.has_write_quorum and not self.has_majority
 
     @property
     def is_complete(self) -> bool:
@@ -146,11 +152,9 @@ class WriteQuorum:
     def _has_lead(self, *, has_tickets: bool) -> bool:
         """Return whether the term has advanced far enough for a change to outrank the absent nodes.
 
-        Without a majority, a ticket change also waits for the disk. Should this node restart, the marker there keeps
-        it from taking its peer's tickets (`restarts.py`).
+        A ticket change also waits for the disks of a majority, so that a revocation outlasts their reboot.
         """
-        needs_marker = has_tickets and not self.partition.has_majority
-        return self.lead >= LEAD and (self.own.is_stored or not needs_marker)
+        return self.lead >= LEAD and (not has_tickets or self.may_raise_term)
 
     def judge_change(self, term: int, *, needs_disk: bool, has_tickets: bool, waits_for_all: bool) -> Verdict:
         """Decide whether enough nodes hold a CIB change for it to count as committed.
@@ -197,9 +201,13 @@ class WriteQuorum:
         Return RAISE_TERM to increment it now, or WAIT if the peers must first catch up with this CIB. Return COMMITTED
         if no further increment is needed or possible.
         """
-        # Without a majority the absent node may run alone later. Its first commit must then outrank an idle copy.
-        wanted = LEAD if self.partition.has_write_quorum else LEAD - 1
-        if self.lead >= wanted or self.capable + self.partition.has_witness < self.needed:
+        partition, term = self.partition, self.own.version.admin_epoch
+        is_idle = partition.needs_witness and not partition.is_changing
+        if is_idle and partition.witness is not None and term > (partition.witness.required_term or 0):
+            return Verdict.COMMITTED
+        # The absent node may run without this partition later. Its first commit must then outrank an idle copy.
+        wanted = LEAD if partition.has_write_quorum and not is_idle else LEAD - 1
+        if self.lead >= wanted or self.capable + partition.has_witness < self.needed:
             return Verdict.COMMITTED
         has_joined = all(each.version == self.own.version for each in self.matching)
         return Verdict.RAISE_TERM if has_joined and self.may_raise_term else Verdict.WAIT

@@ -40,7 +40,8 @@ def survey_stop(cib: etree._Element, local: str, wall: float, *, is_complete: bo
     for state in cib.iterfind("status/node_state"):
         resources = active.setdefault(state.get("uname", "").lower(), set())
         resources.update(map(base_name, list_possibly_active(state)))
-    found = [local] if is_complete and active.pop(local.lower(), None) else []
+    own = active.pop(local.lower(), set()) if is_complete else set()
+    found = [local] if own else []
     leaving = {state.get("uname", "").lower() for state in cib.iterfind("status/node_state[@expected='down']")}
     upgrade(cib)
     ws = new_working_set(cib, now=from_epoch(int(wall)))

@@ -107,7 +107,7 @@ class Machine(Host):
                 at_boot.update(_units(named[2]))
             elif started := re.search(r"systemctl start (.+?) 2", part):
                 if self.world.refuses in _units(started[1]):
-                    return subprocess.CompletedProcess(command, 104, b"refused\n", b"")
+                    return subprocess.CompletedProcess(command, 105, b"refused\n", b"")
                 active.update(_units(started[1]))
                 self.world.outdated.discard(self.name)
             elif stopped := re.search(r"systemctl stop ([\w ]+?) 2", part):

@@ -431,7 +431,6 @@ DIFFERENT: tuple[tuple[str, str, str, str, str], ...] = (
         "only a controller says it, and the original was not asked for it",
     ),
     ("stonith-ng", "st_power_state(: .*)?", "not asked", "fencer 0 0|fencer 9 76|", "a request that only hashell has"),
-    ("stonith-ng", "st_(check_stop|withdraw_watchdog)(: .*)?", "not asked", "fencer (0 0|4 1|9 76)|", "likewise"),
     ("stonith-ng", "st_level_add: fencing-level id missing", "fencer 9 2", "fencer 0 0", "nothing needs the id"),
 )
 

@@ -28,6 +28,7 @@ from hashell.stack.wire.access.permission_table import TABLE, find_access_entry
 from hashell.stack.wire.corosync import cfg, cmap, cpg, quorum, votequorum
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
+from hashell.stack.wire.stonithd.client import CHECK_STOP, WITHDRAW
 
 
 def handled(service: str) -> set[str]:
@@ -45,7 +46,15 @@ def handled(service: str) -> set[str]:
         return set(AttrdCore("n", "1", lambda: (0, 0))._handlers)
     if service == "stonith-ng":
         fencer = Fencer("n")
-        return {*fencer._handlers, *fencer._peer_handlers, "register", "st_notify", "rm_node_cache"}
+        return {
+            *fencer._handlers,
+            *fencer._peer_handlers,
+            "register",
+            "st_notify",
+            "rm_node_cache",
+            CHECK_STOP,
+            WITHDRAW,
+        }
     if service == "lrmd":
         return {*Executor()._handlers, "register", "lrmd_check"}
     if service == "pacemakerd":

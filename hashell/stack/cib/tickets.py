@@ -42,9 +42,11 @@ class Tickets:
 
     def __init__(self, cib: LocalCib, clients: Clients, partition: Partition, stored: TicketRecords | None) -> None:
         term, epoch, _ = CibVersion.of(cib.document)
-        if stored is None or stored.term != term or not epoch:  # the CIB was last written by something else, or wiped
+        if stored is None or not epoch:  # The revocations of a wiped CIB may be those of another cluster.
             stored = TicketRecords(term, horizon=term)
-        self._known = TicketRecords(term, min(stored.horizon, term), floors=dict(stored.floors))
+        # With another term, the CIB comes from a backup or an older release. The revocations hold all the same.
+        horizon = min(stored.horizon, term) if stored.term == term else term
+        self._known = TicketRecords(term, horizon, floors=dict(stored.floors))
         self._cib, self._clients, self._partition = cib, clients, partition
         self._states = read_states(cib.document)  #: as last seen in the CIB, whose status changes in place
         self._saved = self._known.copy()

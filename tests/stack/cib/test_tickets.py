@@ -285,6 +285,18 @@ def test_node_that_ran_without_records_does_not_take_a_grant_from_an_earlier_ter
     assert not has_ticket(net)
 
 
+def test_revocation_outlasts_the_fallback_to_a_backup_from_an_earlier_term():
+    net = start()
+    net.create(net["n1"], "stored")
+    backup = net["n1"].core.snapshot()
+    net.form("n1", "n2")
+    change(net["n1"], REVOKE)
+    net["n1"].core.document = backup
+    restart(net, "n1")
+    net.join("n3", "n1")
+    assert not has_ticket(net)
+
+
 def test_upgraded_node_takes_the_grant_of_the_present_term():
     net = start()
     net.form("n1", "n2")

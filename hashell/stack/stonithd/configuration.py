@@ -11,6 +11,7 @@ from lxml import etree
 
 from hashell.model.dropout_tolerance import fences_before_recovery, has_fabric_fencing
 from hashell.model.fencing_lease_policy.overrides import Overrides
+from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import (
@@ -48,6 +49,7 @@ class FencingConfiguration:
 
     devices: list[DeviceSpec] = field(default_factory=list)
     stay_off: frozenset[str] = frozenset()
+    uses_unfencing: bool = False  # whichever node may use the device
     levels: list[tuple[LevelKey, int, list[str]]] = field(default_factory=list)
     attributes: dict[str, dict[str, str]] = field(default_factory=dict)
     nodeids: dict[str, str] = field(default_factory=dict)
@@ -80,7 +82,7 @@ def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingC
     status = copy.find("status")
     if status is not None:
         status.clear()
-    found = FencingConfiguration()
+    found = FencingConfiguration(uses_unfencing=uses_unfencing(copy))
     query = CibQuery(copy, from_epoch(int(wall)))
     _read_nodes(query, found)
     _read_self_fencing(query, found)

@@ -73,6 +73,7 @@ class Operations:
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
         self._timeouts: dict[str, int] = {}  #: by operation id: the seconds that its owner announced last
         self._survived: FenceOp | None = None  #: the fencing that this node has outlived, until it is unfenced
+        self._uses_unfencing = False  #: by the CIB, even if this node may not use the device or lacks its metadata
 
     @property
     def nodeids(self) -> dict[str, str]:
@@ -273,7 +274,7 @@ class Operations:
         return self._survived is op
 
     def _has_unfencing_device(self) -> bool:
-        return any(device.unfences for device in self.table.devices.values())
+        return self._uses_unfencing or any(device.unfences for device in self.table.devices.values())
 
     def _targets_this_supervisor(self, op: FenceOp) -> bool:
         """Return whether a fencing of this node was requested since hashelld started, and may still be in effect.

@@ -121,8 +121,8 @@ class RedundancyTracker:
         """Return whether the target has joined since a request whose only reason was its loss, absence or old boot."""
         if op.target not in self._ring:
             return False
-        if op.client_name == A_FENCER:
-            return self._ring.has_new_boot(op)
+        if op.client_name == A_FENCER:  # The request may fall between a new boot's join and its greeting.
+            return self._ring.has_new_boot(op) or op.boot != self._ring.get_fencer(op.target).boot
         has_joined = op.was_absent or op.join != self._ring.get_join(op.target)
         return op.by_start_alone or (op.by_controller and has_joined)
 

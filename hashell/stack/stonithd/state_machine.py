@@ -148,6 +148,7 @@ class Fencer(Operations):
         self.topology.replace_cib(found.levels)
         self.topology.attributes = dict(found.attributes)
         self.table.configured_off = found.stay_off
+        self._uses_unfencing = found.uses_unfencing
         self._configured = found.devices
         self._self_fencing.waiting_ms = found.waiting_ms
         self._self_fencing.have_watchdog = found.have_watchdog

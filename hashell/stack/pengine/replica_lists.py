@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from hashell.model import paf_holds
 from hashell.model.replica_list import TRACK_REPLICAS, split_nodes
-from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
@@ -19,7 +18,10 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
-_PROMOTED_RESOURCES = "status/node_state[@uname=$node]/lrm/*/lrm_resource[lrm_rsc_op/@operation='promote']/@id"
+_PROMOTION = (
+    "status/node_state[@uname=$node]/lrm/*/lrm_resource[substring-before(concat(@id, ':'), ':')=$resource]"
+    "/lrm_rsc_op[@operation='promote']"
+)
 
 
 def is_tracked(clone: Resource) -> bool:
@@ -84,8 +86,7 @@ def _is_self_promoted(ws: WorkingSet, instance: Resource) -> bool:
     _, listed = find_list(ws, clone)
     if node is None or listed is None or node.name in listed.split():
         return False
-    promoted = ws.cib.xpath(_PROMOTED_RESOURCES, node=node.name)
-    if not set(list_primitives(clone)).isdisjoint(map(base_name, promoted)):
+    if any(ws.cib.xpath(_PROMOTION, node=node.name, resource=name) for name in list_primitives(clone)):
         return False
     # With only some of the nodes in maintenance, the cluster may just have demoted the real primary.
     is_resting = all(each.maintenance for each in ws.nodes if each is node or each.name in listed.split())

@@ -47,8 +47,8 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
         return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
     if entry.kind == Kind.FAILURE_BAN and is_hold(reason):
         text = f"it has crashed on{at}, and {describe_hold(case.ws, rsc)}"
-        cause = Cause(kind=entry.kind, id=id, node=said, text=text)
-        return [offer_paf_promotion(case, rsc, cause, at.strip())]
+        hold = Cause(kind=entry.kind, id=id, node=said, text=text)
+        return [offer_paf_promotion(case, rsc, hold, at.strip())]
     if entry.kind == Kind.FAILED_STOP:
         text = f"{what}, so it may still be running there"
     elif entry.kind == Kind.FATAL_FAILURE:

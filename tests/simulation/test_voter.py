@@ -170,3 +170,49 @@ def test_no_outdated_node_gets_the_vote_beside_release_1_5(start, monkeypatch, o
     assert run.wait_for_primary("n2")
     run.perform("fault dead_host node=n2 wait=2", "fault repaired_host node=n1 wait=0")
     assert not run.has_quorum(1)
+
+
+def test_a_node_without_a_cib_gets_no_vote_in_a_cluster_that_never_lost_a_node(start):
+    run = start()
+    run.lose_both("n1", "n2")
+    run.cluster.nodes[1].power_off()
+    run.cluster.nodes[1].machine.disk.document = None
+    run.cluster.nodes[1].boot()
+    assert not run.has_quorum(1)
+
+
+def run_primary_alone_on_failed_disk(run, is_hung=False):
+    disk = run.cluster.nodes[1].machine.disk
+    disk.error, disk.blocked = ("", []) if is_hung else (FULL, None)
+    run.perform("fault dead_host node=n2 wait=10")
+    assert run.net.node(1).quorate
+    return disk
+
+
+@pytest.mark.parametrize("is_hung", [False, True], ids=["full", "hung"])
+def test_a_primary_with_a_failed_disk_excludes_its_standby(start, is_hung):
+    run = start()
+    run_primary_alone_on_failed_disk(run, is_hung)
+    run.perform("fault dead_host node=n1 wait=2", "fault repaired_host node=n2 wait=0")
+    assert not run.has_quorum(2)
+
+
+def test_that_primary_keeps_quorum_and_commits_once_its_disk_is_repaired(start):
+    run = start()
+    disk = run_primary_alone_on_failed_disk(run)
+    run.cluster.nodes[1].kill("cib")
+    assert not run.net.run_until(lambda: not run.net.node(1).quorate, 5.0)
+    disk.repair()
+    assert run.wait_for_primary("n1")
+    run.commit(1)
+
+
+def test_that_primary_waits_for_its_peer_after_a_reboot(start):
+    run = start()
+    disk = run_primary_alone_on_failed_disk(run)
+    run.perform("fault dead_host node=n1 wait=2")
+    disk.repair()
+    run.perform("fault repaired_host node=n1 wait=0")
+    assert not run.has_quorum(1)
+    run.perform("fault repaired_host node=n2")
+    assert run.net.run_until(lambda: run.cluster.writer.is_served, 60.0)

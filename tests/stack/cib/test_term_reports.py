@@ -24,6 +24,12 @@ def build_clone(**meta):
     )
 
 
+_DRBD_MOUNT = (
+    '<primitive id="fs" class="ocf" provider="heartbeat" type="Filesystem">'
+    f"{build_pairs('instance_attributes', device='/dev/drbd0')}</primitive>"
+)
+
+
 def build_cib(resources, last_operation="start", **options):
     properties = build_pairs("cluster_property_set", **{"dc-version": DC_VERSION}, **options)
     listed = (
@@ -45,9 +51,10 @@ def build_cib(resources, last_operation="start", **options):
         build_cib(build_clone(), **{"maintenance-mode": "true"}),
         build_cib(f'<bundle id="b"><podman image="i" promoted-max="1"/>{build_primitive("redis")}</bundle>'),
         build_cib(build_primitive("galera")),
-        build_cib(build_primitive("Filesystem", build_pairs("instance_attributes", device="/dev/drbd0"))),
+        build_cib(_DRBD_MOUNT),
+        build_cib(build_clone() + _DRBD_MOUNT),
     ],
-    ids=["primary", "two primaries", "unmanaged", "maintenance", "bundle", "known agent", "DRBD without an agent"],
+    ids=["primary", "two primaries", "unmanaged", "maintenance", "bundle", "known agent", "DRBD", "DRBD and a standby"],
 )
 def test_a_replica_may_write_without_a_commit(cib):
     assert may_write_alone(cib, ["n1"])

@@ -116,6 +116,36 @@ def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported(st
     assert not problems_of(build_board(run.read_cib("n1")))
 
 
+def test_an_outdated_primary_is_demoted_when_the_maintenance_of_its_node_ends(start):
+    run = start()
+    run.cluster.net.run(5.0)  # the move's constraint is gone
+    run.perform("fault dead_host node=n1")
+    assert run.wait_for_primary("n2")
+    run.cluster.judge.touch(1)
+    pair = '<nvpair id="rest-on" name="maintenance" value="{}"/>'
+    node = f'<node id="1"><instance_attributes id="rest">{pair}</instance_attributes></node>'
+    run.cluster.configure(2, "nodes", node.format("true"))
+    run.perform("fault repaired_host node=n1 wait=0")
+    replica = run.cluster.nodes[1].machine.replica
+    replica.start_as_primary()
+    run.cluster.net.run(40.0)
+    assert replica.is_self_promoted and run.read_list("n2") == "n2"
+    run.cluster.configure(2, "nodes", node.format("false"))
+    assert run.cluster.net.run_until(lambda: run.read_list("n2") == "n1 n2", 60.0) and run.wait_for_primary("n2")
+
+
+def test_a_refreshed_primary_stays_promoted_if_an_older_list_is_restored(start):
+    """`cibadmin --replace` restores the list of a backup, and a refresh has erased the record of the promotion."""
+    run = start()
+    run.perform("operation refresh subject=database node=n1 wait=20", "operation standby subject=n2 wait=15")
+    assert not run.read_cib("n1").xpath("//lrm_rsc_op[@operation='promote']")
+    (pair,) = run.read_cib("n1").findall(f".//*[@id='{SET_ID}']/nvpair")
+    run.cluster.configure(1, "crm_config", f'<nvpair id="{pair.get("id")}" value="n2"/>')
+    assert run.cluster.net.run_until(lambda: run.read_list("n1") == "n2", 5.0)
+    assert not run.cluster.net.run_until(lambda: not run.cluster.nodes[1].machine.replica.is_writable, 20.0)
+    assert run.read_list("n1") == "n1"
+
+
 def lose_n1_during_the_return_of_n2(run, has_cib_manager):
     run.perform("fault dead_host node=n2 wait=15", "fault repaired_host node=n2 wait=0")
     net, n2 = run.cluster.net, run.cluster.nodes[2]

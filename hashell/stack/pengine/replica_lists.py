@@ -18,10 +18,11 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
-_PROMOTION = (
-    "status/node_state[@uname=$node]/lrm/*/lrm_resource[substring-before(concat(@id, ':'), ':')=$resource]"
-    "/lrm_rsc_op[@operation='promote']"
-)
+_HISTORY = "status/node_state[@uname=$node]/lrm/*/lrm_resource[substring-before(concat(@id, ':'), ':')=$resource]"
+_EXPECTS_PRIMARY = "starts-with(substring-after(substring-after(@transition-key, ':'), ':'), '8:')"
+_IS_LATEST = "not(../lrm_rsc_op[@interval='0']/@call-id > @call-id)"
+#: A promotion, or the Promoted monitor, which the cluster starts again after a refresh has erased the promotion.
+_PROMOTION = f"{_HISTORY}/lrm_rsc_op[@operation='promote' or (@interval!='0' and {_EXPECTS_PRIMARY} and {_IS_LATEST})]"
 
 
 def is_tracked(clone: Resource) -> bool:

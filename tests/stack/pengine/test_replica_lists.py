@@ -51,6 +51,18 @@ def test_a_probed_primary_on_an_unlisted_node_is_demoted(build):
     assert (plan.wanted, plan.outdated_primaries) == ("node2", ("node1",))
 
 
+@pytest.mark.parametrize(("call_id", "wanted"), [("1", "node2"), ("99", "node1")])
+def test_a_promoted_monitor_shows_a_promotion_unless_it_is_from_before_the_probe(build, cib_file, call_id, wanted):
+    site = build("node2", "node1 node2", PROBED | {"call-id": "50"})
+    cib, key = site.cib(), KEY.replace("1:1:0:", "2:1:8:")
+    probe = cib.find("status/node_state[@uname='node1']//lrm_rsc_op")
+    monitor = {"id": "db_monitor_10000", "operation": "monitor", "interval": "10000", "call-id": call_id}
+    monitor |= {"transition-key": key, "transition-magic": f"0:8;{key}"}
+    probe.addnext(etree.Element("lrm_rsc_op", dict(probe.attrib) | monitor))
+    cib_file.write_bytes(etree.tostring(cib))
+    assert decide(site)[1].wanted == wanted
+
+
 def test_the_maintenance_of_its_own_node_does_not_make_it_current(build):
     _, plan = decide(build("node2", "node1 node2", PROBED, "node node1 attributes maintenance=true"))
     assert (plan.wanted, plan.outdated_primaries) == ("node2", ("node1",))

@@ -105,6 +105,23 @@ class PowerScenario(Scenario):
         self._check_failover(replicated, injected)
         assert self.primary == better
 
+    def lose_primary_with_better_standby(self) -> None:
+        """Promote a crashed standby by force, although the one that has kept running would win PAF's election."""
+        victim, (lagging, better) = self.primary, self.standbys
+        replicated = self._wait_for_replicas()
+        self.let_standby_lag(lagging)
+        self.cut(victim, better)
+        injected = time.monotonic()
+        receiver = lagging.run("pgrep", "-f", "postgres: .*walreceiver", check=True).stdout.strip()
+        for signal in ("-TERM", "-CONT"):  # it ends without reading the WAL in its socket
+            lagging.run("kill", signal, receiver, check=True)
+        self.boot(better)
+        self._cluster.wait_for_fencing(victim, injected)
+        self.wait_for_status(better, f"waits for the last primary, {victim.name}")
+        run(better, "-y", "resource", "force-promote", "db", better.name)
+        self._check_failover(replicated, injected)
+        assert self.primary == better
+
 
 def test_database_returns_after_the_loss_of_two_nodes() -> None:
     with PowerScenario.start(RECIPES["paf"]) as scenario:
@@ -174,6 +191,14 @@ def test_better_standby_is_promoted_by_force_without_the_last_primary() -> None:
     with PowerScenario.start(RECIPES["paf"]) as scenario:
         former = scenario.primary
         scenario.lose_primary_with_all_nodes()
+        scenario.join(former)
+        scenario.recover_node()
+
+
+def test_crashed_standby_is_promoted_by_force_beside_a_running_one() -> None:
+    with PowerScenario.start(RECIPES["paf"]) as scenario:
+        former = scenario.primary
+        scenario.lose_primary_with_better_standby()
         scenario.join(former)
         scenario.recover_node()
 

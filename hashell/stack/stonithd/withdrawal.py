@@ -76,13 +76,18 @@ class Withdrawal:
 
     def handle_members(self, members: Collection[str], joined: Collection[str]) -> list[Effect]:
         """Handle a change of the fencers' group, before the greeting that follows a join."""
+        before = self._fencing.members
         self._fencing.record_members(members)
         names = {name.lower() for name in joined}
         if names:
             self._informed -= names
             self._leaving -= names
             self._begin_round()
-        return self._update()
+        effects = self._update()
+        # The peers ignored this fencer's report while the node was a member. It may have left without meeting this one.
+        if any(map(self._fencing.is_disarmed, before - self._fencing.members)):
+            effects.append(self._build_greeting())
+        return effects
 
     def handle_greeting(self, sender: str, greeting: etree._Element) -> list[Effect]:
         """Handle the requests and acknowledgements in a greeting that `SelfFencing` has recorded."""

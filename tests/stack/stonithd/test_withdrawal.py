@@ -171,3 +171,20 @@ def test_pacemaker_peer_prevents_the_stop_except_for_a_migration():
     assert not site.withdraw()
     assert site.may_begin(replace(BUSY, is_waived=True))
     assert site.withdraw(replace(BUSY, is_waived=True))
+
+
+def test_withdrawal_is_repeated_when_a_member_leaves_before_it_has_met_the_informed_peer():
+    site = Site()
+    site.stop("n1")
+    site.stop("n2")
+    site.start("n1")
+    assert site.informed["n3"].is_proved  # by n2, so n3 feeds its watchdog even without quorum
+    site.cores["n2"] = core = Fencer("n2", site.kept["n2"], Process("n2-again"), 5000)
+    site.apply("n2", core.configure(OPTIONS, site.now))
+    site.alive = ["n1", "n2"]  # n3 is still in the group, but nothing reaches it any more
+    for node, joined in (("n1", ["n2"]), ("n2", NAMES)):
+        site.apply(node, site.cores[node].members(NAMES, joined, [], site.at()))
+    site.run(1)
+    site.alive.append("n3")
+    site.lose("n3")
+    assert waited(site)[1] == REFUSED

@@ -352,10 +352,11 @@ class CombinedScenario(ClusterScenario):
                 self.operator.confirm_loss(cluster.nodes[cluster.up()[0]], node)
 
     def _recover_disarmed(self) -> None:
-        """Follow the advice of `status` for each node that no watchdog resets, as its stop left resources running."""
+        """Follow the advice of `status` for each node that a stop may have left with running resources."""
         cluster = self.cluster
         for node in cluster.nodes.values() if self._watchdogs else ():
-            if node.up or not node.has_left_resources or not self._is_fencing_refused(node):
+            is_doubted = node.has_left_resources or any(node.id in peer.unmet for peer in cluster.nodes.values())
+            if node.up or not is_doubted or not self._is_fencing_refused(node):
                 continue
             if node.machine.has_power:
                 node.boot()

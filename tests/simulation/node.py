@@ -50,6 +50,7 @@ class Node:
         self.started = 0.0  #: when it was booted
         self.has_completed_stop = False  #: its controller has moved all resources away, and exited
         self.has_left_resources = False  #: some were unmanaged, and kept running after that stop
+        self.unmet: set[int] = set()  #: the nodes that it has not met since a stop in a maintenance
         self.boots_at = 0.0  #: the end of its last delayed boot
         self.read_watchdog: Callable[[], int] = lambda: 0  #: returns the timeout in milliseconds, or 0 if not armed
         self.informed = _UNINFORMED  #: as the fencer keeps it until the host loses its power

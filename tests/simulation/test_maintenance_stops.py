@@ -9,6 +9,7 @@ from itertools import permutations
 
 import pytest
 
+from hashell.stack.supervisor import state_machine
 from tests.simulation.combined_scenario import CombinedScenario
 from tests.simulation.script import COMBINED, Settings, Step
 
@@ -143,6 +144,86 @@ def test_stop_waits_for_a_crashed_peer_that_could_form_a_quorum_with_the_voter(i
     site.net.run(40)
     site.end_maintenance(peer)
     site.assert_left_alone()
+
+
+def test_shutdown_attribute_alone_is_no_clean_stop_for_a_peer_that_boots(monkeypatch):
+    monkeypatch.setattr(state_machine, "_CHECKING", (*state_machine._CHECKING, "attrd"))  # as if it exits slowly
+    site = Site(nodes=2, voters=1)
+    site.begin_maintenance()
+    (peer,) = site.peers
+    peer.power_off()
+    site.stop(site.home, 10)
+    peer.boot()
+    site.net.run(25)
+    site.end_maintenance(peer)
+    site.assert_left_alone()
+
+
+def reboot_with_slow_controller(site, peer):
+    peer.power_off()
+    site.net.run(10)
+    peer.boot()
+    assert site.net.run_until(lambda: "crmd" in peer.processes, 10)
+    peer.processes["crmd"].freeze(12)
+    site.net.run(3)
+
+
+def test_peer_that_has_not_joined_yet_does_not_take_the_stopped_node_for_idle():
+    site = Site(nodes=2, voters=1)
+    site.begin_maintenance()
+    (peer,) = site.peers
+    reboot_with_slow_controller(site, peer)
+    site.stop(site.home, 25)
+    site.end_maintenance(peer)
+    site.assert_left_alone()
+
+
+def test_dc_does_not_record_the_stop_in_a_cib_without_history(site):
+    peer, dc = sorted(site.peers, key=lambda node: node.processes["crmd"].core.ctx.is_dc)
+    assert dc.processes["crmd"].core.ctx.is_dc
+    reboot_with_slow_controller(site, peer)
+    site.stop(site.home, 3)
+    down = f"status/node_state[@id='{site.home.id}'][@expected='down']"
+    assert dc.processes["cib"].core.document.xpath(f"{down}[lrm]")
+    assert not peer.processes["cib"].core.document.xpath(f"{down}[not(lrm)]")
+
+
+def restart_after_maintenance(site, nodes):
+    for node in site.cluster.nodes.values():
+        site.stop(node, 10)
+    for node in nodes:
+        node.boot()
+    site.net.run(30)
+    site.end_maintenance(site.home)
+
+
+def test_failover_works_once_every_node_has_returned_from_a_maintenance(site):
+    absent, witness = site.peers
+    restart_after_maintenance(site, [site.home, witness])
+    absent.boot()
+    site.net.run(20)
+    assert not any(node.unmet for node in site.cluster.nodes.values())
+    (holder,) = site.list_holders()
+    holder.power_off()
+    site.net.run(40)
+    assert site.list_holders()
+
+
+def test_operator_recovers_a_lost_node_that_a_peer_has_not_met_since_its_maintenance_stop(site):
+    absent, witness = site.peers
+    site.stop(site.home)
+    absent.power_off()
+    site.home.boot()
+    site.net.run(30)
+    site.end_maintenance(site.home)
+    site.home.power_off()
+    absent.boot()
+    site.net.run(60)
+    assert witness.up
+    assert not site.list_holders()
+    site.scenario._recover_disarmed()
+    site.net.run(30)
+    assert site.list_holders()
 
 
 def test_end_of_the_maintenance_lets_a_waiting_stop_continue():

@@ -148,7 +148,7 @@ def test_a_dc_that_completes_its_shutdown_is_not_fenced_by_a_joiner(controller_d
 
 
 def test_a_witness_does_not_fence_an_older_node_that_stops_together_with_the_dc(monkeypatch):
-    monkeypatch.setattr("hashell.stack.crmd.messages.write_own_shutdown", lambda *_: None, raising=False)
+    monkeypatch.setattr("hashell.stack.crmd.messages.write_own_shutdown", lambda *_, **__: None, raising=False)
     stalls, dc, leaver, _, _, _ = start_cluster(Layout(5))
     monkeypatch.setattr(dc.processes["crmd"].core.states, "write_loss", lambda _: None)
     stop(stalls, dc, leaver)

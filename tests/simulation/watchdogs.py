@@ -18,6 +18,10 @@ from tests.simulation.node import Node
 SECONDS = 5
 _REBOOT = 5.0
 _ANSWER_SECONDS = {StopCheck.BEGIN: 10.0, StopCheck.DISARM: 60.0}
+_UNMANAGED = (
+    "configuration//nvpair[((@name='maintenance-mode' or @name='maintenance') and @value!='false')"
+    " or (@name='is-managed' and @value!='true')]"
+)
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 1.0
 
 
@@ -86,7 +90,29 @@ class Watchdog:
     def _follow_state(self) -> None:
         if self._node.has_completed_stop:
             self._fed = None
+            self._record_stop()
         self._stop_checks.follow()
+
+    def _record_stop(self) -> None:
+        """Record which nodes must meet again before they may rely on each other's watchdog."""
+        node = self._node
+        manager = node.processes.get("cib")
+        is_maintenance = manager is not None and manager.ready and manager.core.document.xpath(_UNMANAGED)
+        for peer in self._world.nodes.values():
+            if peer is not node and node.has_left_resources:
+                peer.unmet.add(node.id)
+            if peer is not node and is_maintenance:
+                node.unmet.add(peer.id)
+
+    def _meet_peers(self) -> None:
+        """Take over the doubts of the running fencers in the ring, and end those about their own nodes."""
+        node, nodes = self._node, self._world.nodes
+        if not node.ring_is_up or not any(peer.unmet for peer in nodes.values()):
+            return
+        members = [nodes[number] for number in self._world.net.node(node.id).members if number in nodes]
+        met = [peer for peer in members if "stonithd" in peer.processes and not peer.has_completed_stop]
+        if node in met:
+            node.unmet = set().union(*(peer.unmet for peer in met)) - {peer.id for peer in met}
 
     def _turn(self) -> None:
         node, now = self._node, self._world.net.now
@@ -104,6 +130,7 @@ class Watchdog:
             if self._keeper.armed:
                 self.armed_boot = node.started
             self._tell()
+            self._meet_peers()
         if self._fed is not None and now >= self._fed + self._lag + SECONDS:
             self._world.note(f"the watchdog resets {node.name}")
             self._world.judge.touch(node.id, reason="its watchdog has reset it")

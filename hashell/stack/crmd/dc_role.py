@@ -157,7 +157,8 @@ class DcRole:
             peer = self.ctx.peers.get(self.ctx.name)
             # Not if we exit with resources still active, or only give up the DC role.
             if peer is not None and self.te.expects_down(peer):
-                write_own_shutdown(self.ctx, "do_dc_release")
+                active = self.scheduling.standing.lrm.state.active()
+                write_own_shutdown(self.ctx, "do_dc_release", leaves_resources=bool(active))
         self.ctx.is_dc = False
         if self.ctx.dc == self.ctx.name:
             self.ctx.dc = None

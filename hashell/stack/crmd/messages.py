@@ -263,7 +263,7 @@ class Router:
         if self.ctx.is_dc:  # our own order: exit when the transition ends
             self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
         elif not self.inheritance.delays_shutdown():
-            write_own_shutdown(self.ctx, "do_shutdown")
+            write_own_shutdown(self.ctx, "do_shutdown", leaves_resources=bool(self.lease_recovery.lrm.state.active()))
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:

@@ -85,6 +85,9 @@ class NodeStates:
         fields = ["cluster", "peer"]
         if not is_undecided:
             fields += ["join", "expected"] if peer.expected in ("down", "member") else ["join"]
+        if peer.leaving and peer.expected == "down":
+            _update_with_history(self.ctx, node_state(peer, "peer_update_callback", *fields))
+            fields.remove("expected")
         state = node_state(peer, "peer_update_callback", *fields)
         if peer.is_state_unknown:
             self._update_existing(state)
@@ -123,15 +126,30 @@ class NodeStates:
         self.ctx.run_when_confirmed(purge)
 
 
-def write_own_shutdown(ctx: Context, origin: str) -> None:
-    """Record in the CIB that this node has stopped its resources, and exits on the DC's order.
+def write_own_shutdown(ctx: Context, origin: str, *, leaves_resources: bool) -> None:
+    """Record in the CIB that this node exits on the DC's order.
 
     The next DC may have seen neither the order nor this node. Without `in_ccm`, it would fence the node as unseen. The
     value 1 means that the controller has left a node that is still a member.
+
+    If unmanaged resources keep running, only a CIB with this node's history gets the record.
     """
     state = etree.Element("node_state", id=str(ctx.node_id), uname=ctx.name, in_ccm="1", expected="down")
     state.set("crm-debug-origin", origin)
-    ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.DISCARD_REPLY)
+    if leaves_resources:
+        _update_with_history(ctx, state)
+    else:
+        ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.DISCARD_REPLY)
+
+
+def _update_with_history(ctx: Context, state: etree._Element) -> None:
+    """Update a `<node_state>` only in the CIBs that have the node's history.
+
+    A peer that is starting has none yet. It would take a completed shutdown to mean that nothing runs on the node,
+    and start its unmanaged resources a second time once they are managed again.
+    """
+    path = f"/cib/status/node_state[@id='{state.get('id')}'][@join][lrm]"
+    ctx.cib("cib_modify", path, state, CallOption.XPATH | CallOption.DISCARD_REPLY)
 
 
 def node_state(peer: Peer, origin: str, *fields: str) -> etree._Element:

@@ -121,8 +121,7 @@ DAEMONS: tuple[DaemonSpec, ...] = (
 QDEVICE = DaemonSpec("qdevice", "hashell.stack.qdevice.daemon", privileged=True, on_ring=True, stop_seconds=10.0)
 # added on a node that runs resources and is not embedded
 TICKLE = DaemonSpec("tickle", "hashell.stack.tickle.daemon", privileged=True, stop_seconds=2.0, is_optional=True)
-# The daemons that a stop's last check needs. The attribute manager must not outlast the controller: a peer that boots
-# meanwhile would get this node's `shutdown` attribute without its history, and start the resources without fencing.
+# The daemons that a stop's last check needs. The others exit before it.
 _CHECKING = (MEMBERSHIP, QDEVICE.name, PACEMAKERD, "cib", "stonithd")
 
 

@@ -209,7 +209,7 @@ def correct_unproven_departures(ctx: Context, cib: etree._Element) -> None:
     `<node_state>` lacks `expected`, because the node has never completed a join. Both the input and the live CIB are
     corrected.
     """
-    for state in cib.findall("status/node_state[@in_ccm]"):
+    for state in cib.findall("status/node_state"):
         peer = ctx.peers.by_id(state.get("id", ""))
         if peer is None or peer.online or state.get("expected") == "down":
             continue
@@ -219,7 +219,8 @@ def correct_unproven_departures(ctx: Context, cib: etree._Element) -> None:
             if pair.get("value") != "0":
                 pair.set("value", "0")
                 ctx.cib("cib_delete", f"{path}/{request}", None, CallOption.XPATH | CallOption.MULTIPLE)
-        if peer.member or state.get("expected") is not None:
+        # The scheduler fences a node without `in_ccm`, whose entry only an attribute manager has written.
+        if peer.member or state.get("expected") is not None or state.get("in_ccm") is None:
             continue
         if state.find("lrm") is not None:
             state.set("expected", "member")

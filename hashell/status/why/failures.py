@@ -47,8 +47,8 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
         return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
     if entry.kind == Kind.FAILURE_BAN and is_hold(reason):
         text = f"it has crashed on{at}, and {describe_hold(case.ws, rsc)}"
-        cause = Cause(kind=entry.kind, id=id, node=said, text=text)
-        return [offer_paf_promotion(case, rsc, cause, at.strip())]
+        hold = Cause(kind=entry.kind, id=id, node=said, text=text)
+        return [offer_paf_promotion(case, rsc, hold, at.strip())]
     if entry.kind == Kind.FAILED_STOP:
         text = f"{what}, so it may still be running there"
     elif entry.kind == Kind.FATAL_FAILURE:
@@ -76,8 +76,12 @@ def offer_paf_promotion(case: SchedulerDecisions, rsc: Resource, cause: Cause, n
     is_joining = any(each.pending or each.unclean for each in case.ws.nodes)
     if listed is None or is_awaited or is_joining or not case.ws.quorate or find_last_primary(case.original, name):
         return cause
-    first = f"compare the WAL positions of all replicas, and go on only if none is ahead of {node}"
-    return replace(cause, first=first, remedy=f"resource force-promote {rsc.top().id} {node}")
+    return replace(cause, first=describe_comparison(node), remedy=f"resource force-promote {rsc.top().id} {node}")
+
+
+def describe_comparison(node: str) -> str:
+    """Return the check that must precede the forced promotion of a PAF replica."""
+    return f"compare the WAL positions of all replicas, and go on only if none is ahead of {node}"
 
 
 def _find_operation(case: SchedulerDecisions, entry: Entry) -> _Element | None:

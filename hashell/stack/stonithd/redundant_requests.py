@@ -36,8 +36,7 @@ _OF_A_MEMBER, _OF_A_REMOTE_NODE = 60.0, 2.0
 class _LastFencing:
     """A node's last successful fencing, remembered to avoid fencing the node twice for one failure.
 
-    `pending` holds the ids of other clients' fencing requests that were pending then, which this fencing may also
-    satisfy.
+    `pending` holds the ids of the fencing requests that were pending then, which this fencing may also satisfy.
     """
 
     by: FenceOp
@@ -80,7 +79,7 @@ class RedundancyTracker:
         ends_boot = self._quorate and not op.has_lost_quorum and not self._ring.may_have_restarted(op)
         if not ends_boot or any(each.action == "on" for each in (op, *pending)):
             return
-        others = frozenset(other.id for other in pending if other.client_id != op.client_id)
+        others = frozenset(other.id for other in pending)
         self._fenced[name] = _LastFencing(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, others)
 
     def handle_join(self, node: str) -> None:
@@ -127,10 +126,14 @@ class RedundancyTracker:
         return op.by_start_alone or (op.by_controller and has_joined)
 
     def _is_boot_ended(self, op: FenceOp) -> bool:
-        """Return whether another client's fencing has ended the boot that a request is for."""
+        """Return whether an earlier fencing has ended the boot that a request is for."""
         last = self._fenced.get(op.target.lower())
-        if last is None or last.by.join != self._ring.get_join(op.target) or last.by.client_id == op.client_id:
+        if last is None or last.by.join != self._ring.get_join(op.target):
             return False
+        if last.by.client_id == op.client_id:
+            # A controller asks again if it takes a restarted controller for a new boot. Only the boot id refutes that.
+            is_same_boot = bool(op.boot) and op.boot == last.by.boot and op.target not in self._ring
+            return op.by_controller and op.id in last.pending and is_same_boot
         if op.id in last.pending and (op.by_controller or op.action == last.by.action):
             return True
         # The controller made its request before it heard of that fencing.

@@ -16,6 +16,7 @@ from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.editable_cib import object_id
 from hashell.grammar.syntax_tree import attributes, iter_own_elements
 from hashell.model.cib.feature_set import list_nodes_ignoring_offsets
+from hashell.model.fence_device_kinds import KIND_PARAMETER, DeviceKind
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, Option
 from hashell.model.options.resources import GUEST_OPTIONS, OPERATION_OPTIONS, RESOURCE_OPTIONS
 from hashell.model.values import misreadings
@@ -24,6 +25,14 @@ from hashell.model.values.fence_parameters import parse_host_map
 from hashell.model.values.misreadings import Misreading
 
 Check = Callable[[str], Misreading | None]
+
+
+def _check_device_kind(text: str) -> Misreading | None:
+    kinds = [kind.value for kind in DeviceKind]
+    if not text or text.lower() in kinds:
+        return None
+    return Misreading("unknown, which leaves a fenced node off", f"write one of {', '.join(kinds)}")
+
 
 _TIMES: Mapping[str, Check] = {
     "date": misreadings.check_date,
@@ -43,6 +52,7 @@ _FENCE_PARAMETERS: Mapping[re.Pattern[str], Check] = {
     re.compile(r"pcmk_\w+_timeout"): misreadings.check_interval,
     re.compile(r"pcmk_delay_(base|max)"): misreadings.check_delay,
     re.compile(r"pcmk_action_limit|pcmk_\w+_retries"): misreadings.check_count,
+    re.compile(KIND_PARAMETER): _check_device_kind,
 }
 
 
@@ -155,7 +165,7 @@ def _list_parameter_values(config: Configuration, resource: Element, name: str, 
     """Yield the value of a parameter that the cluster reads instead of the agent."""
     if name == "reconnect_interval" and config.query.agent(resource).is_remote:
         yield _Value(name, text, misreadings.check_interval)
-    elif name.startswith("pcmk_") and config.query.agent(resource).is_fencing:
+    elif name.startswith(("pcmk_", KIND_PARAMETER)) and config.query.agent(resource).is_fencing:
         for check in (check for names, check in _FENCE_PARAMETERS.items() if names.fullmatch(name)):
             is_map = name == "pcmk_delay_base" and (":" in text or "=" in text)
             for each in parse_host_map(text).values() if is_map else [text]:

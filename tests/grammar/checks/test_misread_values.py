@@ -41,6 +41,7 @@ def list_warnings(section: str, value: str, status: str = "") -> list[str]:
         (OCF.format(pairs("instance_attributes", "reconnect_interval")), "90", "1.5min"),
         (DEVICE.format(pairs("instance_attributes", "pcmk_off_timeout")), "90", "1m30s"),
         (DEVICE.format(pairs("instance_attributes", "pcmk_off_retries")), "3", "3x"),
+        (DEVICE.format(pairs("instance_attributes", "hashell_device_kind")), "Hypervisor", "hypervisr"),
         (DEVICE.format(pairs("instance_attributes", "pcmk_delay_base", "n1:5;n2:VALUE")), "1s", "500ms"),
         (f"<crm_config>{pairs('cluster_property_set', 'fencing-watchdog-timeout')}</crm_config>", "-1", "1m30s"),
         (f"<crm_config>{pairs('cluster_property_set', 'batch-limit')}</crm_config>", "1000", "1,000"),

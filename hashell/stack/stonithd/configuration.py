@@ -22,7 +22,7 @@ from hashell.model.query.fencing import (
     has_watchdog_fencing,
 )
 from hashell.model.values.dates import from_epoch
-from hashell.model.values.scalars import is_true
+from hashell.model.values.scalars import integer, is_true
 from hashell.model.values.scores import score
 from hashell.stack.stonithd.agent_arguments import agent_action
 from hashell.stack.stonithd.device_placement import device_id, find_allowed_node, locate_devices
@@ -71,6 +71,19 @@ def concerns_fencing(notification: etree._Element) -> bool:
         if path in _WHOLE and change.get("operation") in ("create", "delete", "replace"):
             return True
     return False
+
+
+def list_returned_remotes(notification: etree._Element) -> list[str]:
+    """Return the remote nodes that come online with a CIB change. No membership change shows that to a fencer."""
+    returned = []
+    for change in notification.iter("change"):
+        state = change.find("change-result/node_state")
+        if state is None or change.find("change-list/change-attr[@name='in_ccm']") is None:
+            continue
+        since = state.get("in_ccm", "")
+        if is_true(state.get("remote_node", "")) and (is_true(since) or integer(since, 0) > 0):
+            returned.append(state.get("id", ""))
+    return returned
 
 
 def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingConfiguration:

@@ -222,6 +222,9 @@ def _choose(drive: OwnedOperation, device: str) -> PeerAnswer | None:
     others = [a for a in ranked if not _is_target(drive, a.host)]
     itself = [a for a in ranked if _is_target(drive, a.host)]
     rounds: list[tuple[list[PeerAnswer], bool | None]] = [(others, True)]
+    if _is_powering_back_on(drive):
+        # Only the peer that has run the `off` knows whether the node's old state is gone. It also reaches the device.
+        rounds.insert(0, ([a for a in others if a.host == drive.executors.get(device)], None))
     if drive.all_in:
         rounds.append((others, None))
         if not _is_powering_back_on(drive):
@@ -264,10 +267,8 @@ def _advance(drive: OwnedOperation) -> list[Effect]:
 def _defer_power_on(drive: OwnedOperation) -> None:
     """Take the `on` actions out of a level's reboot, as far as peers can run them after its result."""
     for device in drive.steps:
-        able = [a for a in drive.answers.values() if device in a.offers and a.offers[device].powers_on]
-        if able:
-            # The peer that has switched the device off is known to reach it.
-            runner = next((a for a in able if a.host == drive.executors.get(device)), able[0])
+        runner = _choose(drive, device)
+        if runner is not None and runner.offers[device].powers_on:
             drive.power_ons.append((device, runner.host))
             drive.done.append(("on", device))
 

@@ -39,7 +39,7 @@ from hashell.stack.effects import FetchMetadata, KillRun, ReplyClient, RunAgent
 from hashell.stack.fault_reports import report_fault
 from hashell.stack.stonithd import self_fencing
 from hashell.stack.stonithd.clean_stop import StopSurvey, survey_stop
-from hashell.stack.stonithd.configuration import concerns_fencing, read_configuration
+from hashell.stack.stonithd.configuration import concerns_fencing, list_returned_remotes, read_configuration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.power_on import SavePowerOns
@@ -274,6 +274,8 @@ class FencerDaemon(Daemon[Fencer]):
         return self.cib.cib if self.cib is not None else None
 
     def _handle_cib_change(self, notification: etree._Element | None) -> None:
+        if notification is not None and (returned := list_returned_remotes(notification)):
+            self.deliver(lambda core: core.handle_remote_returns(returned))
         if notification is not None and not concerns_fencing(notification):
             return
         if self._rebuild is None:
@@ -311,6 +313,8 @@ class FencerDaemon(Daemon[Fencer]):
 
     def _handle_quorum(self, quorate: bool, _ring_id: int, members: list[int]) -> None:
         self.deliver(lambda core: core.set_timing(self._timing.current, self.now()))
+        votes = {} if quorate else stop_proof.read_votes(self.settings)
+        self.deliver(lambda core: core.nodes.set_votes(votes))
         names = [self.link.peers.name_of(nodeid) for nodeid in members]
         self.deliver(lambda core: core.set_membership(names, quorate=quorate, now=self.now().now))
 

@@ -19,6 +19,7 @@ class NodeIds:
 
     def __init__(self) -> None:
         self.by_name: dict[str, str] = {}  #: by lower-case name; the id of a remote node is its name
+        self.votes: Mapping[str, int] = {}  #: by node id, if known; a quorum device has the id 0
         self._from_membership: dict[str, str] = {}
         self._from_cib: dict[str, str] = {}
 
@@ -37,6 +38,9 @@ class NodeIds:
         for name, nodeid in ids.items():
             self._from_cib[nodeid] = name
             self.by_name[name.lower()] = nodeid
+
+    def set_votes(self, votes: Mapping[str, int]) -> None:
+        self.votes = votes
 
     def cluster_id(self, name: str) -> str:
         """Return the id of a cluster node, or "" for a remote or unknown node."""

@@ -48,6 +48,7 @@ _OVERDUE = 30.0
 # Seconds by which two nodes' clocks may differ.
 _SKEW = 5.0
 _ENDED_KEPT = 64
+_QUORUM_DEVICE = "0"  # its node id
 
 
 @dataclass(frozen=True)
@@ -133,13 +134,15 @@ class PowerOns:
     ) -> list[Effect]:
         """Record that the reboot `op` has switched its target off with a device, and that `runner` is to run `on`.
 
-        Unless `is_safe`, the `on` is withheld.
+        Unless `is_safe`, the `on` is withheld. It is also safe if that of an earlier reboot is still outstanding: that
+        `off` has destroyed the node's state, so this one has only found the node off.
         """
         later = (other for other in self._history.newest_first(op.target) if other.sequence > op.sequence > 0)
         if any(self._supersedes(other) for other in later):
             return []
         record = PowerOn(op.id, op.target, device, timeout, int(wall), runner, is_first=runner == self._local)
-        if not is_safe:
+        earlier = (old for old in self._find(op.target) if old.device == device and old.operation != op.id)
+        if not is_safe and not any(old.is_checked and not old.is_withheld for old in earlier):
             record = replace(record, runner="", is_first=False, is_withheld=True)
         self._ended.pop(record.id, None)
         return [*self._add(record), *self._publish()]
@@ -199,9 +202,13 @@ class PowerOns:
                 record.runner = ""
             if has_lost_runner or joined:  # Older peers send their history shortly after their greeting.
                 effects.append(SetTimer(f"{RETRY_TIMER}:{record.id}", _FIRST_PAUSE))
+        return effects + self.handle_returns(joined)
+
+    def handle_returns(self, nodes: Iterable[str]) -> list[Effect]:
+        """End the records of cluster nodes or remote nodes that are back."""
         # Before the reboot's result, a join may still be from the boot that it has ended.
-        back = [record for name in joined for record in self._find(name) if not self._is_open(record.operation)]
-        return effects + self._cancel(back)
+        back = [record for name in nodes for record in self._find(name) if not self._is_open(record.operation)]
+        return self._cancel(back)
 
     def handle_removal(self, nodes: Iterable[str]) -> list[Effect]:
         """End the records of nodes that have been removed from the configuration."""
@@ -283,13 +290,18 @@ class PowerOns:
         return (self._quorate or not self._may_have_rival()) and not record.unheard
 
     def _may_have_rival(self) -> bool:
-        """Return whether the absent nodes that have not been switched off are enough for a quorum of their own.
+        """Return whether the absent nodes that have not been switched off may have a quorum, with a quorum device.
 
-        If they are not, the cluster may regain its quorum only through an `on`.
+        If they cannot, the cluster may regain its quorum only through an `on`.
         """
-        nodes = {name for name in self._nodes.by_name if self._nodes.cluster_id(name)}
-        known = {name.lower() for name in (*self._members, *(record.target for record in self._records.values()))}
-        return 2 * len(nodes - known) >= len(nodes) > 0
+        ids = {self._nodes.cluster_id(name) for name in self._nodes.by_name} - {""}
+        votes = self._nodes.votes or dict.fromkeys(ids, 1)
+        targets = [record.target for record in self._records.values()]
+        known = {self._nodes.cluster_id(name) for name in (*self._members, *targets)}
+        if not (ids | set(votes)) - known - {_QUORUM_DEVICE}:
+            return False
+        absent = sum(count for ident, count in votes.items() if ident not in known)
+        return 2 * absent >= sum(votes.values())
 
     def _can_run(self, record: PowerOn) -> bool:
         device = self._table.devices.get(record.device)

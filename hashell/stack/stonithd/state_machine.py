@@ -162,6 +162,10 @@ class Fencer(Operations):
         self._power_watch.is_allowed = found.allows_power_watch
         return self._replace_devices(now) + self._power_ons.handle_removal(removed) + self._update_watch()
 
+    def handle_remote_returns(self, nodes: Sequence[str]) -> list[Effect]:
+        """Handle remote nodes that have come online."""
+        return self._power_ons.handle_returns(nodes)
+
     def _update_watch(self) -> list[Effect]:
         return self._power_watch.update(self._configured_nodes)
 

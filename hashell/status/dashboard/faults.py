@@ -19,7 +19,7 @@ def describe_faults(board: Board, *, notices: bool) -> Iterator[Problem]:
     """
     known = {each.value: each for each in FaultId}
     flapping = {fault.subject: fault for fault in board.faults if fault.id == FaultId.FLAPPING}
-    # A fencer does not see a remote node return, so the node's state decides.
+    # An older fencer does not see a remote node return, so the state of the node decides.
     offline = {node.name for node in board.nodes if node.state == "offline"}
     # The advice for a node that is left off comes last, so that it replaces the one to switch the node on.
     off = {fault.subject: fault for id in _OF_FENCED_NODE for fault in board.faults if fault.id == id}

@@ -383,6 +383,30 @@ def test_failed_on_is_retried_without_quorum_if_the_node_would_restore_it(count:
     assert site.list_calls(since) == ["A on"]
 
 
+@pytest.mark.parametrize(
+    ("count", "votes", "calls"),
+    [
+        (3, {"1": 1, "2": 3, "3": 1}, []),
+        (3, {"1": 1, "2": 1, "3": 1, "0": 2}, []),
+        (4, {"1": 2, "2": 1, "3": 1, "4": 3}, ["A on"]),
+        (2, {"1": 1, "2": 1, "0": 2}, ["A on"]),
+    ],
+    ids=["heavy rival", "rival with a quorum device", "light rivals", "quorum device alone"],
+)
+def test_retry_without_quorum_counts_votes(count: int, votes: dict[str, int], calls: list[str]) -> None:
+    site = Site(count)
+    site.agents["on"] = (1.0, BAD)
+    site.request()
+    del site.agents["on"]
+    for node in site.alive[1:]:
+        site.kill(node)
+    site.cores["n1"].nodes.set_votes(votes)
+    site.lose_quorum("n1")
+    since = site.now
+    site.wait(600)
+    assert site.list_calls(since) == calls
+
+
 def test_reboot_that_costs_the_quorum_still_switches_the_node_on() -> None:
     site = Site()
     site.kill("n2")

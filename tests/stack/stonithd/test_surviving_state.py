@@ -5,7 +5,10 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.result_codes import ExecStatus
+from hashell.model.text.xml_format import parse
 from hashell.ra.agent_types import FenceResult
+from hashell.stack.effects import Effect, SendPeer
+from hashell.stack.stonithd.configuration import list_returned_remotes
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.wire.stonithd.messages import POWER_ON, CallOption
 from tests.stack.stonithd.bus import BAD
@@ -99,3 +102,63 @@ def test_report_outlasts_a_restart_of_the_fencer_until_it_is_obsolete(end: str) 
         site.request("off", options=2 | CallOption.MANUAL_ACK)
     site.wait(600)
     assert not site.faults and site.list_calls() == ["A off"]
+
+
+@LEVELS
+def test_second_reboot_keeps_the_outstanding_on_of_a_destroyed_guest(supplies: bool) -> None:
+    site = Site(2, agent="fence_virsh", supplies=supplies)
+    site.agents |= {"off": DESTROYED, "on": (1.0, BAD)}
+    site.request()
+    site.agents["off"] = SKIPPED
+    assert site.request(seconds=10) == OK
+    del site.agents["on"]
+    since = site.now
+    site.wait(600)
+    assert sorted(site.list_calls(since)) == [f"{device} on" for device in site.devices] and not site.faults
+
+
+@LEVELS
+def test_second_reboot_does_not_resume_a_guest_that_was_left_off(supplies: bool) -> None:
+    site = Site(2, agent="fence_virsh", supplies=supplies)
+    site.agents["off"] = SKIPPED
+    site.request()
+    site.request(seconds=600)
+    assert site.list_calls() == 2 * [f"{device} off" for device in site.devices] and site.faults
+
+
+def test_level_sends_the_on_to_the_peer_that_has_destroyed_the_guest() -> None:
+    site = Site(agent="fence_virsh", supplies=True)
+    site.agents["off"] = DESTROYED
+    site.cores["n1"].table.devices["A"].verified = False  # n2 becomes the better peer when its answer arrives
+    assert site.request(seconds=600) == OK
+    assert ("n1", "A off") in [call[1:] for call in site.calls]
+    assert site.list_calls() == ["A off", "B off", "A on", "B on"] and not site.faults
+
+
+def test_level_does_not_defer_the_on_to_an_older_peer_that_would_resume_the_guest() -> None:
+    class Mixed(Site):
+        def _do(self, node: str, effect: Effect) -> None:
+            if node == "n2" and isinstance(effect, SendPeer):
+                for device in effect.element.iter("st_device_id"):
+                    device.set(POWER_ON, "true")
+            super()._do(node, effect)
+
+    site = Mixed(agent="fence_virsh", supplies=True)
+    site.agents["off"] = SKIPPED
+    assert site.request(seconds=600) == OK and site.list_calls() == ["A off", "B off"]
+
+
+@pytest.mark.parametrize(("in_ccm", "has_ended"), [("1800000000", True), ("true", True), ("0", False)])
+def test_report_ends_when_a_remote_node_returns(in_ccm: str, has_ended: bool) -> None:
+    site = Site(agent="fence_virsh")
+    site.agents["off"] = SKIPPED
+    site.request()
+    change = (
+        "<change operation='modify' path='/cib/status/node_state[@id=&apos;n3&apos;]'><change-list>"
+        f"<change-attr name='in_ccm' operation='set' value='{in_ccm}'/></change-list><change-result>"
+        f"<node_state id='n3' uname='n3' remote_node='true' in_ccm='{in_ccm}'/></change-result></change>"
+    )
+    returned = list_returned_remotes(parse(f"<notify><diff>{change}</diff></notify>"))
+    site.apply("n1", site.cores["n1"].handle_remote_returns(returned))
+    site.wait(1)
+    assert bool(site.faults) != has_ended

@@ -3,7 +3,6 @@
  * Properties: every quorate partition has every acknowledged change. Some node always qualifies for the vote, and so
  * does the last node that ran alone with the voter. After a power loss of all hosts, either node qualifies if both had
  * stored the term. Both qualify for as long as nothing has changed, whoever has left.
- * A node that vouches for a term that is not on its disk gives up the promises for a power loss, but not the others.
  *
  * As in merge.pml, the model follows one change, made by a client of node 0. Other changes may raise the term at any
  * time once they have begun, and may make any copy the newest of its term. Before that, only a departure raises it.
@@ -41,8 +40,6 @@ byte change_term;
 
 byte memory[2], disk[2];       /* copies: 2 * term + has the change */
 byte kept[2];                  /* the copy with which a CIB manager restarts: in the run directory, or else on disk */
-bool is_vouching[2];           /* the node reports the term of its kept copy */
-bool has_vouched;
 bool is_changing;              /* some change has begun */
 byte base_term;                /* the term of node 0 before the increments of this membership */
 byte increments;               /* bit set: the copies for which an increment is in flight */
@@ -69,7 +66,7 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 #ifdef WITHOUT_NODE_FIRST
 #define REPORTED KEPT_TERM(self)
 #else
-#define REPORTED (is_vouching[self] -> KEPT_TERM(self) : DISK_TERM(self))
+#define REPORTED DISK_TERM(self)
 #endif
 
 /* The term that the voter takes from that report. It stays one behind an increment that only marks a departure. */
@@ -114,8 +111,7 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
                            VOTER_HAS_TERM(n) && IS_UNRIVALLED(n))
 
 #define WANTS_TERM(n) (TERM(n) < MAX_TERM && (is_changing || !HAS_BOTH_NODES))
-#define VOUCHES_ALONE(n) (is_vouching[n] && IS_QUORATE && members == ((1 << n) | VOTER) && !is_blank && VOTER_HAS_TERM(n))
-#define INCREMENT(n) ((WANTS_TERM(n) && (BOTH_STORE || VOTER_SUPPORTS(n) || VOUCHES_ALONE(n))) << memory[n])
+#define INCREMENT(n) ((WANTS_TERM(n) && (BOTH_STORE || VOTER_SUPPORTS(n))) << memory[n])
 #define REACHABLE_COPIES(n) (IS_MEMBER(n) * (255 << (2 * TERM(n))))
 #define HAS_LEAD (TERM(0) >= base_term + LEAD)
 
@@ -176,7 +172,7 @@ active [2] proctype cib_manager() {
     do
     :: d_step {
         !IS_STORED(self) ->
-        disk[self] = memory[self]; kept[self] = memory[self]; is_vouching[self] = false;
+        disk[self] = memory[self]; kept[self] = memory[self];
         react();
         printf("node %d stores\n", self)
     }
@@ -186,15 +182,9 @@ active [2] proctype cib_manager() {
         react();
         printf("node %d saves its copy in the run directory\n", self)
     }
-    :: d_step {  /* The code does this only beside a lone primary. */
-        is_changing && kept[self] != disk[self] && !is_vouching[self] ->
-        is_vouching[self] = true; has_vouched = true;
-        react();
-        printf("node %d vouches for its kept copy\n", self)
-    }
     :: d_step {
         !IS_WAITING(self) && !IS_MEMBER(self) && !has_silent_node && kept[self] != disk[self] ->
-        memory[self] = disk[self]; kept[self] = disk[self]; is_vouching[self] = false;
+        memory[self] = disk[self]; kept[self] = disk[self];
         survivor = (survivor == self -> NOBODY : survivor);
         printf("node %d reboots without having stored its copy\n", self)
     }
@@ -213,7 +203,7 @@ active [2] proctype cib_manager() {
     }
     :: d_step {  /* The Totem membership, and thus the vote, outlives a CIB manager. */
         !IS_WAITING(self) && memory[self] != kept[self] ->
-        memory[self] = kept[self]; is_vouching[self] = false;
+        memory[self] = kept[self];
         if
         :: IS_MEMBER(self) -> regroup()
         :: else
@@ -253,7 +243,7 @@ active proctype voter() {
         printf("the voter restarts from its disk\n")
     }
     :: d_step {
-        !HAS_VOTER && !has_vouched ->  /* Only the voter's disk may have a term for which a node has vouched. */
+        !HAS_VOTER ->
         voter_term = 0; voter_disk = 0; survivor = NOBODY; is_changing = true;  /* it takes the highest term */
 #ifndef WITHOUT_ABSTENTION
         is_blank = true; unmet = NODES;
@@ -273,10 +263,9 @@ active proctype network() {
         members == (NODES | VOTER) && ARE_LEVEL && change != held ->
         printf("all hosts lose power\n");
         memory[0] = disk[0]; memory[1] = disk[1]; kept[0] = disk[0]; kept[1] = disk[1];
-        is_vouching[0] = false; is_vouching[1] = false;
         voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
         install_membership(0, false);
-        assert(has_vouched || (CAN_START(0) && CAN_START(1)))
+        assert(CAN_START(0) && CAN_START(1))
     }
     od
 }
@@ -310,7 +299,7 @@ active proctype observer() {
     do
     :: d_step {  /* Spin interleaves this with every state. */
         assert(change != acknowledged || ((HAS_CHANGE(0) || !CAN_WIN(0)) && (HAS_CHANGE(1) || !CAN_WIN(1))));
-        assert(has_vouched || CAN_START(0) || CAN_START(1));
+        assert(CAN_START(0) || CAN_START(1));
         assert(survivor == NOBODY || IS_CURRENT(survivor));
         assert(is_changing || (CAN_START(0) && CAN_START(1)));
         assert(has_vote || !HAS_VOTER || is_blank || !IS_MEMBER(0) || !IS_CURRENT(0) || HAS_BOTH_NODES)

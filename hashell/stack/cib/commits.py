@@ -216,7 +216,7 @@ class Commits:
             if left <= 0:
                 effects += self._finish(label, Rc.ETIMEDOUT, self._describe_missing(poll))
                 continue
-            effects += self._vouch_for_primary(poll) + self._decide(label)
+            effects += self._decide(label)
             if label not in self._polls:
                 continue
             if _LAST_SECONDS - _TICK_SECONDS < left <= _LAST_SECONDS:
@@ -225,15 +225,6 @@ class Commits:
                 effects += self._repeat_if_idle(label)
         self._is_ticking = bool(self._polls)
         return [*effects, SetTimer(TICK_TIMER, _TICK_SECONDS)] if self._is_ticking else effects
-
-    def _vouch_for_primary(self, poll: _Poll) -> list[Effect]:
-        """Let a node that runs a primary alone exclude its peer, although its disk does not store the term."""
-        partition = self.partition
-        is_stuck = poll.change is None and poll.age >= _GRACE_SECONDS and not poll.answers[self._node].is_stored
-        is_alone = partition.is_quorate and partition.needs_witness and len(partition.members) == 1
-        if is_stuck and is_alone and may_write_alone(self._get_cib(), partition.members):
-            return self.term_reports.vouch()
-        return []
 
     def _repeat_if_idle(self, label: str) -> list[Effect]:
         own = self._polls[label].answers.get(self._node)
@@ -267,7 +258,7 @@ class Commits:
         elif waits_for_all and len(poll.answers) < len(self.partition.members):
             verdict = Verdict.WAIT
         else:
-            verdict = tally.judge_departure(is_vouching=self.term_reports.is_vouching)
+            verdict = tally.judge_departure()
         match verdict:
             case Verdict.RAISE_TERM:
                 # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.

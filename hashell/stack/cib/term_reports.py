@@ -47,7 +47,6 @@ class TermReports:
     """Tracks the terms on disk and in the run directory, and reports them whenever the membership daemon has others."""
 
     def __init__(self, loaded: etree._Element) -> None:
-        self.is_vouching = False  #: the term in the run directory is reported as if it were on disk
         self._stored_term = CibVersion.of(loaded).admin_epoch
         self._snapshot_term: int | None = None
         self._terms: dict[int, int] = {}  # of the unfinished writes, by serial number
@@ -68,15 +67,6 @@ class TermReports:
     def handle_snapshot(self, term: int | None) -> list[Effect]:
         """Handle the term of the unwritten CIB in the run directory, which is None if there is none."""
         self._snapshot_term = term
-        self.is_vouching &= term is not None
-        return self._report()
-
-    def vouch(self) -> list[Effect]:
-        """Let the voter take the term of the unwritten CIB, if there is one, until the disk has that CIB.
-
-        If this node reboots before that, it needs its peer or `cluster unblock`.
-        """
-        self.is_vouching = self._snapshot_term is not None
         return self._report()
 
     def handle_changing(self, *, is_changing: bool) -> list[Effect]:
@@ -96,9 +86,8 @@ class TermReports:
             return []
         query = CibQuery(self._latest)
         is_waived = read_mode(query) is Mode.ANY_NODE and next(list_replicated(query), None) is None
+        term = ANY_TERM if is_waived else self._stored_term
         kept_term = self._stored_term if self._snapshot_term is None else self._snapshot_term
-        offered_term = kept_term if self.is_vouching else self._stored_term
-        term = ANY_TERM if is_waived else offered_term
         report = ReportTerm(term, kept_term, self._is_changing)
         if report == self._reported and term == self._witness.own_term:
             return []

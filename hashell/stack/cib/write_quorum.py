@@ -195,12 +195,11 @@ class WriteQuorum:
             return Verdict.NOT_STORED if self.own.error else Verdict.WAIT
         return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
 
-    def judge_departure(self, *, is_vouching: bool = False) -> Verdict:
+    def judge_departure(self) -> Verdict:
         """Decide whether `admin_epoch` must be raised further so that a departed node's CIB cannot win on rejoin.
 
         Return RAISE_TERM to increment it now, or WAIT if the peers must first catch up with this CIB. Return COMMITTED
-        if no further increment is needed or possible. With `is_vouching`, a node that runs alone needs only the voter's
-        disk for that.
+        if no further increment is needed or possible.
         """
         partition, term = self.partition, self.own.version.admin_epoch
         is_idle = partition.needs_witness and not partition.is_changing
@@ -211,6 +210,4 @@ class WriteQuorum:
         if self.lead >= wanted or self.capable + partition.has_witness < self.needed:
             return Verdict.COMMITTED
         has_joined = all(each.version == self.own.version for each in self.matching)
-        is_alone = partition.needs_witness and len(partition.members) == 1
-        may_raise = self.may_raise_term or (is_vouching and is_alone and self.has_voter_receipt)
-        return Verdict.RAISE_TERM if has_joined and may_raise else Verdict.WAIT
+        return Verdict.RAISE_TERM if has_joined and self.may_raise_term else Verdict.WAIT

@@ -213,14 +213,13 @@ class Witness:
         is_changing = any(each.is_changing for each in self._list_announcements() if each.term is not None)
         least = highest if is_changing else highest - 1
         has_all_nodes = len(known) == len(self.nodes)
-        newest = max(highest, *self._list_qualifying_terms())  # an unwritten CIB can be several terms ahead
         if ANY_TERM in known:
             self._set_term(ANY_TERM)
         elif own is None or own == ANY_TERM:
             if has_all_nodes:
-                self._set_term(newest)
+                self._set_term(highest)
         elif has_all_nodes:  # This may lower it, as after a restore: no node is any newer.
-            self._set_term(min(newest, max(own, least, min(known))))
+            self._set_term(min(highest, max(own, least, min(known))))
         else:
             self._set_term(max(own, least))
 

@@ -177,13 +177,6 @@ def test_a_node_has_no_vote_until_its_cib_manager_has_reported(trio):
     assert trio.net.node(1).quorate
 
 
-def test_the_voter_keeps_a_term_that_a_member_has_only_in_its_run_directory(trio):
-    trio.report({1: 6})
-    trio.report({1: 4}, kept=6)
-    trio.crash(1)
-    assert not trio.net.node(2).quorate
-
-
 def test_a_new_voter_abstains_until_it_has_met_both_nodes():
     trio = Trio()
     trio.start({1: 4})

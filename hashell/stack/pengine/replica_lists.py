@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from hashell.model import paf_holds
 from hashell.model.replica_list import TRACK_REPLICAS, split_nodes
-from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
@@ -19,7 +18,10 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
-_PROMOTED_RESOURCES = "status/node_state[@uname=$node]/lrm/*/lrm_resource[lrm_rsc_op/@operation='promote']/@id"
+_PROMOTION = (
+    "status/node_state[@uname=$node]/lrm/*/lrm_resource[substring-before(concat(@id, ':'), ':')=$resource]"
+    "/lrm_rsc_op[@operation='promote']"
+)
 
 
 def is_tracked(clone: Resource) -> bool:
@@ -84,8 +86,7 @@ def _is_self_promoted(ws: WorkingSet, instance: Resource) -> bool:
     _, listed = find_list(ws, clone)
     if node is None or listed is None or node.name in listed.split():
         return False
-    promoted = ws.cib.xpath(_PROMOTED_RESOURCES, node=node.name)
-    if not set(list_primitives(clone)).isdisjoint(map(base_name, promoted)):
+    if any(ws.cib.xpath(_PROMOTION, node=node.name, resource=name) for name in list_primitives(clone)):
         return False
     # With only some of the nodes in maintenance, the cluster may just have demoted the real primary.
     is_resting = all(each.maintenance for each in ws.nodes if each is node or each.name in listed.split())
@@ -119,12 +120,15 @@ def list_data_holders(ws: WorkingSet, clone: Resource) -> list[Node]:
 
 
 def list_election_rivals(ws: WorkingSet, clone: Resource) -> list[Resource]:
-    """Return the instances that must not run while PAF promotes the only current replica.
+    """Return the instances that must not run while PAF promotes a last primary that is the only current replica.
 
     PAF refuses a promotion if another standby reports a later position, and a restarted server reports too early a one.
+    A mere standby gets no such help, because an unlisted one may really have confirmed a commit that it lacks.
     """
     listed = read_list(ws, clone)
     if listed is None or len(listed) != 1 or not is_paf(clone) or _list_promoted(clone):
+        return []
+    if not paf_holds.has_primary_score(ws.cib, find_list(ws, clone)[0], listed[0]):
         return []
     rivals = [instance for instance in clone.children if role_of(instance, False) != Role.PROMOTED]
     if len(rivals) == len(clone.children):

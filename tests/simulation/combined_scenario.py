@@ -282,11 +282,11 @@ class CombinedScenario(ClusterScenario):
                     return "a host is booting"
                 self._excused = dict.fromkeys(services, excuse)
                 return ""
-            if self.operator.running:
-                return "an operation has not ended"
             if (cib := self._read_cib()) is None:
                 return "there is no DC"
-            self._confirm_unguarded(cib)
+            self._confirm_unguarded(cib)  # A shutdown waits for that.
+            if self.operator.running:
+                return "an operation has not ended"
             self._recover_disarmed()
             self._release_locks(cib)
             self._repair_blocking_disks()

@@ -200,8 +200,9 @@ def find_holders(cib: Element, resource: str) -> list[str]:
     """Return the nodes that have a resource's current data according to its records, or [] if they name none."""
     records = [each for each in RecordReader(cib).read(cib, transient=True).values() if each.resource == resource]
     nodes = _read_node_attributes(cib)
-    listed = replica_list.split_nodes(replica_list.read_lists(cib).get(resource, ""))
-    if len(listed) == 1:
+    stored = replica_list.read_lists(cib).get(resource, "")
+    listed = replica_list.split_nodes(stored)
+    if stored and len(listed) <= 1:
         return listed
     for record in records:
         if holders := _list_named_nodes(record, nodes):

@@ -179,7 +179,7 @@ def _compare(goal: Goal, views: list[ResourceView]) -> Iterator[tuple[str, str]]
             yield goal.name, _NOT_PROMOTED
         case State.UNPROMOTED if promoted or demoting:
             yield goal.name, f"is still promoted on {' '.join(promoted or demoting)}"
-        case State.ON_NODE | State.PROMOTED if goal.node and goal.node not in (promoted or nodes):
+        case State.ON_NODE if goal.node not in (promoted or nodes):
             yield goal.name, f"is not {'promoted' if promoted else 'running'} on {goal.node}"
         case State.OFF_NODE if goal.node in nodes:
             yield goal.name, f"is still running on {goal.node}"

@@ -204,7 +204,7 @@ def _play(case: Case) -> None:
     absurd.set("epoch", "6")
     case.change(absurd)
     client = network["n1"].client()
-    before = _sound()
+    before = compact(network["n1"].core.document)
     accepted = True
     if absurd.tag == "cib":
         rc, _ = network["n1"].call(client, "cib_replace", compact(absurd))

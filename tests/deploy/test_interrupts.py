@@ -28,6 +28,7 @@ from hashell.deploy.sbd import fence_resources, rollout
 from hashell.deploy.setup_options import Options
 from hashell.deploy.setup_plan import Plan, Step, execute_plan
 from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.operations import move as moves
 from hashell.operations import restart
@@ -52,7 +53,10 @@ class Told(list[str]):
         self.extend(str(one) for one in diagnostics if not isinstance(one, HostChanged))
 
 
-RUNNING = cast(LocalCluster, SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing))
+RUNNING = cast(
+    LocalCluster,
+    SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing, ask=lambda _: empty_cib()),
+)
 
 
 def session(told: Told) -> Session:

@@ -111,5 +111,5 @@ def test_replacing_the_only_listed_node_needs_a_forced_promotion(run, hashell, t
     wait_until(lambda: "node1" in hashell("resource", "locate", "db-clone").out, timeout=60)
     run("cluster wait_for_startup 90")
     assert "Promoted" not in run("resource locate db-clone")
-    run("-y -w " + warning.remedy().split("`")[1].replace("NODE", "node2"))
+    assert "node1" not in run("-y -w " + warning.remedy().split("`")[1].replace("NODE", "node2"))  # it has no data
     assert "Promoted" in run("resource locate db-clone")

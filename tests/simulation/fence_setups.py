@@ -283,12 +283,16 @@ class Devices(Power):
         return {op.id for op in done if op.mark.startswith(f"{victim.started}/")}
 
     def list_forgotten(self) -> list[Node]:
-        """Return the running nodes without storage that cannot learn of that: a documented limitation."""
+        """Return the running nodes without storage that cannot learn of that: a documented limitation.
+
+        A result that is missing from the fencers' histories counts only if another host had a fault that could lose it.
+        """
+        hit = self._world.judge.hit
         return [
             node
             for node, known in self._exclusions.items()
             if node.up and node.started == known.started and known.fencer and not self._is_being_fenced(node)
-            if not known.fencer.alive or self._list_reported(node) <= known.earlier
+            if not known.fencer.alive or (hit - {node.id} and self._list_reported(node) <= known.earlier)
         ]
 
     def _is_being_fenced(self, victim: Node) -> bool:

@@ -52,7 +52,7 @@ _FENCE_PARAMETERS: Mapping[re.Pattern[str], Check] = {
     re.compile(r"pcmk_\w+_timeout"): misreadings.check_interval,
     re.compile(r"pcmk_delay_(base|max)"): misreadings.check_delay,
     re.compile(r"pcmk_action_limit|pcmk_\w+_retries"): misreadings.check_count,
-    re.compile(KIND_PARAMETER): _check_device_kind,
+    re.compile(re.escape(KIND_PARAMETER)): _check_device_kind,
 }
 
 

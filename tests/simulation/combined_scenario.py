@@ -296,6 +296,8 @@ class CombinedScenario(ClusterScenario):
             outage = next((text for name, text in outages.items() if name not in self._excused), "")
             if not outage and REPLICATED in outages and self._may_elect_outdated():
                 return "pgsql may still elect an outdated replica"
+            if not outage and cluster.remote and self.script.settings.device == "unlisted":
+                cluster.remote.boot()  # Its fencing has left it off, and the DC would keep trying to connect.
             return outage or ("" if cluster.is_idle() or self.trouble.doomed else "the DC is not idle")
 
         if reason := self._wait_until_quiet(find_reason, self._patience):

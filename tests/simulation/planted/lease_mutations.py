@@ -169,7 +169,7 @@ FAULTS = (
         "heir-starts-again",
         "stack.crmd.executor.node_executor",
         "NodeExecutor._execute",
-        "and self._take_over(op)",
+        "and self._take_over(op, asker)",
         "and False",
         "plain_loss",
     ),

@@ -102,7 +102,7 @@ class LocalExecutor(NodeExecutor):
         elif not (op.action == "start" and self.start_guard.take(op, asker)):
             super()._execute(target, op, asker)
 
-    def _take_over(self, op: Operation) -> bool:
+    def _take_over(self, op: Operation, asker: Requester) -> bool:
         """Reuse an identical earlier start to answer the DC's start request, and return whether there was one.
 
         The earlier start may still be running. It may also have finished without the DC's knowledge, as part of a
@@ -115,7 +115,8 @@ class LocalExecutor(NodeExecutor):
         under_way = list(self.state.operations_of(op.resource))
         if under_way and not under_way[-1][1].removed and _is_same_start(under_way[-1][1], op):
             self.ctx.log("info", f"{op.key} is already in progress; its result will be reported to the DC")
-            self._taken_over[under_way[-1][0]] = op.transition_key
+            token = under_way[-1][0]
+            self._taken_over[token], self._askers[token] = op.transition_key, asker  # a refusal must reach this DC
             return True
         # Once it is monitored, the DC may have newer information than the last start.
         fresh = not under_way and not resource.recurring

@@ -124,7 +124,7 @@ class NodeExecutor:
             self._refuse(op, asker)
         elif op.action == "reload-agent":
             self._reload(target, op, asker)
-        elif not (op.action == "start" and self._take_over(op)):
+        elif not (op.action == "start" and self._take_over(op, asker)):
             self._begin(target, op, asker)
 
     def _reload(self, target: etree._Element, op: Operation, asker: Requester) -> None:
@@ -137,7 +137,7 @@ class NodeExecutor:
         self._reloads.setdefault(agent, []).append((target, op, asker))
         self.ctx.emit(FetchMetadata(agent))
 
-    def _take_over(self, op: Operation) -> bool:
+    def _take_over(self, op: Operation, asker: Requester) -> bool:
         """Return False. Subclasses return True to skip a requested resource start that they have already begun."""
         return False
 

@@ -408,7 +408,7 @@ class CombinedScenario(ClusterScenario):
         return ""
 
     def _is_complete(self, node: Node) -> bool:
-        return self.cluster.quorum_log.has_all(node) and self.cluster.writer.is_current(node.machine.replica)
+        return self.cluster.quorum_log.has_all(node) and self.cluster.writer.has_all(node.machine.replica)
 
     def _is_shutdown_blocked(self) -> bool:
         waivers, nodes = self.cluster.judge.waivers, self.cluster.nodes.values()

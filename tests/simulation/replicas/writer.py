@@ -20,6 +20,7 @@ class Writer:
     def __init__(self, world: Cluster) -> None:
         self._world = world
         self._acknowledged = 0  #: one bit for each write
+        self._unreached: set[Replica] = set()  #: by the last write that a primary began, even if that still waits
         self._count = 0
         self._copies = 0  #: of the last write, besides the primary's
         self.is_served = False  #: the last write was acknowledged
@@ -35,6 +36,9 @@ class Writer:
             replica.replicate()
         self._note_doubts()
         self.is_served = False
+        for primary in (replica for replica in replicas if replica.is_writable):
+            for peer in primary.list_peers():
+                self._unreached.discard(peer) if primary.reaches(peer) else self._unreached.add(peer)
         for replica in replicas:
             if replica.is_writable and (copies := replica.list_copies()) is not None:
                 self._acknowledge(replica, copies)
@@ -52,6 +56,7 @@ class Writer:
     def calm(self) -> None:
         self.forced.clear()
         self.doubted.clear()
+        self._unreached.clear()
 
     def _acknowledge(self, primary: Replica, copies: list[Replica]) -> None:
         world, write = self._world, 1 << self._count
@@ -68,6 +73,10 @@ class Writer:
 
     def is_current(self, replica: Replica) -> bool:
         return not self._acknowledged & ~replica.data
+
+    def has_all(self, replica: Replica) -> bool:
+        """Return whether a replica has every write that was begun. No survivor can know which were acknowledged."""
+        return self.is_current(replica) and replica not in self._unreached
 
     def check_promotion(self, replica: Replica) -> None:
         """Raise Violation if a replica that becomes the primary lacks an acknowledged write."""

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from hashell.client.diagnostics import Note, Warned
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.hazards import Hazard
 
 
 class Harm(Enum):
@@ -32,6 +33,7 @@ class Risk(NamedTuple):
     hint: str = ""
     question: str = ""  #: for a prompt, if the message is not suitable
     warning: Diagnostic | None = None  #: the diagnostic that reports the risk, if it has a code of its own
+    hazard: Hazard | None = None  #: if set, the change is refused unless the user accepts this
 
     @classmethod
     def of_data_loss(cls, warning: Diagnostic) -> Risk:

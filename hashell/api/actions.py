@@ -26,7 +26,7 @@ from hashell.operations.caller import Caller, deny
 from hashell.operations.goals import State
 from hashell.operations.harm import Harm
 from hashell.operations.node_loss import check_fence_target, find_members
-from hashell.operations.plans import ReviewRequired, authorize, build_plan, convert_risks, list_changes
+from hashell.operations.plans import ReviewRequired, authorize, build_plan, list_changes
 from hashell.operations.proposal import TextRequest, propose
 from hashell.operations.results import ACTIONS, DISRUPTIONS, Change, Plan, Step
 from hashell.operations.runner import Runner
@@ -93,6 +93,8 @@ class ActionRequest:
         self._runner.edit(after)
         changes = [*list_changes(Configuration(before), after), *self._list_status_changes(after.root)]
         reviews = [ReviewRequired(message=_GRANT_WARNING.format(self._target))] if self._verb == "grant" else []
+        is_written = self._runner.declaration.edit is not None or self._runner.declaration.on_ticket
+        risks = caller.find_quorum_risks() if is_written else []
         if caller.is_status_hidden() or (is_acl_filtered(before) and not caller.is_file):
             return build_plan(
                 changes,
@@ -101,8 +103,9 @@ class ActionRequest:
                     *reviews,
                     Warned(message="ACLs hide part of the cluster, so the effects of this action cannot be predicted"),
                 ],
+                risks,
             )
-        risks = self._runner.find_risks()
+        risks += self._runner.find_risks()
         notes = [] if self._verb == "move" else after.notes  # the note of a move assumes that its constraint stays
         steps = self._predict_steps(after.root)
         if caller.is_restricted():
@@ -113,9 +116,7 @@ class ActionRequest:
         elif changes and not steps and self._is_disruption_expected():
             message = f"the {self._verb} of {self._target} causes no action now, but stays in force and can do so later"
             notes = [*notes, Warned(message=message, hint=f"see `why {self._target}`")]
-        return build_plan(
-            changes, steps, [*reviews, *convert_risks(risks), *fencing_gap_warnings(before, after.root), *notes]
-        )
+        return build_plan(changes, steps, [*reviews, *fencing_gap_warnings(before, after.root), *notes], risks)
 
     def _predict_steps(self, after: Element) -> list[Step]:
         caller, before = self._caller, self._before
@@ -144,7 +145,7 @@ class ActionRequest:
             message = f"the {self._verb} action needs the node's name as a confirmation"
             raise failed(message, f"set confirm to {self._target}", reason="missing-argument")
         self._caller.plan = plan = self.plan()
-        authorize(plan, DISRUPTIONS, expect)
+        authorize(self._caller, plan, DISRUPTIONS, expect)
         if self._runner.declaration.on_ticket and not plan.changed and not self._caller.is_restricted():
             return  # a grant that was not reviewed must not overwrite a concurrent revocation
         self._runner.run(wait, is_edit_needed=plan.changed)
@@ -219,4 +220,4 @@ def plan_fencing(caller: Caller, runner: Runner) -> Plan:
         message = f"if {node} is still running, {names} may run twice, which can corrupt data"
         notes.append(Warned(message=message, hint=f"check that {node} is powered off"))
     change = Change(node, "state", "update", f"{node} is {state}", f"{node} is fenced")
-    return build_plan([change], steps, [*notes, *convert_risks(runner.find_risks())])
+    return build_plan([change], steps, notes, runner.find_risks())

@@ -69,8 +69,11 @@ class Cluster:
 
     Use it from one thread at a time. Its methods never print or prompt, and they raise HashellError on failure.
 
-    The methods that change the cluster share two parameters. `expect` is the id of a plan from an earlier dry run; the
-    change is refused if its plan now differs. `wait` is the number of seconds to wait for the requested state. With
+    The methods that change the cluster share three parameters. `expect` is the id of a plan from an earlier dry run;
+    the change is refused if its plan now differs. `accept_risks` lists the risks that the change may have, by the
+    names in `Plan.risks`; any other raises Refused.
+
+    `wait` is the number of seconds to wait for the requested state. With
     `wait=0`, the method returns right after the commit. With `wait=None`, it waits for as long as the cluster's
     operations are within their timeouts.
     """
@@ -166,6 +169,7 @@ class Cluster:
         allow: Collection[str] = (),
         expect: str = "",
         wait: float | None = 0,
+        accept_risks: Collection[str] = (),
     ) -> Result:
         """Create or update the configuration objects that a crm text defines.
 
@@ -175,17 +179,24 @@ class Cluster:
         the call may block even without `wait`.
 
         `secrets` is a directory that holds the value of each secret (`lrm://`) parameter in a file named
-        RESOURCE/PARAMETER. With `force`, validation errors and risks are accepted. `allow` lists the kinds of
-        disruption (see DISRUPTIONS) that the change may cause, such as "restart". Any other disruption raises Refused.
+        RESOURCE/PARAMETER. `force` accepts validation errors, and warnings that require a review. `allow` lists the
+        kinds of disruption (see DISRUPTIONS) that the change may cause, such as "restart". Any other raises Refused.
         """
-        return self._converge("apply", _build_request(text, prune, secrets, force), allow, expect, wait)
+        return self._converge("apply", _build_request(text, prune, secrets, force), allow, expect, wait, accept_risks)
 
     def plan_edit(self, text: str, revision: str) -> Plan:
         """Preview the changes and cluster actions that replacing the configuration with edited text would cause."""
         return propose(self._begin(), TextRequest({"": _require_string(text)}, revision)).plan
 
     def edit(
-        self, text: str, revision: str, *, allow: Collection[str] = (), expect: str = "", wait: float | None = 0
+        self,
+        text: str,
+        revision: str,
+        *,
+        allow: Collection[str] = (),
+        expect: str = "",
+        wait: float | None = 0,
+        accept_risks: Collection[str] = (),
     ) -> Result:
         """Replace the configuration with an edited copy of the text that `configuration()` returned.
 
@@ -193,12 +204,20 @@ class Cluster:
         since then. Objects that were removed from the text are deleted. Secrets that are still masked in the text keep
         their values.
         """
-        return self._converge("edit", TextRequest({"": _require_string(text)}, revision), allow, expect, wait)
+        return self._converge(
+            "edit", TextRequest({"": _require_string(text)}, revision), allow, expect, wait, accept_risks
+        )
 
     def _converge(
-        self, purpose: str, request: TextRequest, allow: Collection[str], expect: str, wait: float | None
+        self,
+        purpose: str,
+        request: TextRequest,
+        allow: Collection[str],
+        expect: str,
+        wait: float | None,
+        accept_risks: Collection[str],
     ) -> Result:
-        with self._caller.changing(purpose):
+        with self._caller.changing(purpose, accept_risks):
             converge(self._caller, request, [allow] if isinstance(allow, str) else allow, expect, wait)
         return self._caller.build_result()
 
@@ -207,44 +226,84 @@ class Cluster:
         return ActionRequest(self._begin(), action, target, node).plan()
 
     def run_action(
-        self, action: str, target: str, node: str = "", *, expect: str = "", wait: float | None = 0, confirm: str = ""
+        self,
+        action: str,
+        target: str,
+        node: str = "",
+        *,
+        expect: str = "",
+        wait: float | None = 0,
+        confirm: str = "",
+        accept_risks: Collection[str] = (),
     ) -> Result:
         """Run one of the `ACTIONS` by name. For "fence" and "confirm", `confirm` must repeat the node's name."""
-        with self._caller.changing(f"{action} {target}".strip()):
+        with self._caller.changing(f"{action} {target}".strip(), accept_risks):
             ActionRequest(self._caller, action, target, node).run(expect, wait, confirm)
         return self._caller.build_result()
 
-    def start(self, resource: str, *, expect: str = "", wait: float | None = 0) -> Result:
+    def start(
+        self, resource: str, *, expect: str = "", wait: float | None = 0, accept_risks: Collection[str] = ()
+    ) -> Result:
         """Start a resource, or all resources with a tag. Members that were stopped individually stay stopped."""
-        return self.run_action("start", resource, expect=expect, wait=wait)
+        return self.run_action("start", resource, expect=expect, wait=wait, accept_risks=accept_risks)
 
-    def stop(self, resource: str, *, expect: str = "", wait: float | None = 0) -> Result:
+    def stop(
+        self, resource: str, *, expect: str = "", wait: float | None = 0, accept_risks: Collection[str] = ()
+    ) -> Result:
         """Stop a resource, or all resources with a tag."""
-        return self.run_action("stop", resource, expect=expect, wait=wait)
+        return self.run_action("stop", resource, expect=expect, wait=wait, accept_risks=accept_risks)
 
-    def move(self, resource: str, node: str = "", *, expect: str = "", wait: float | None = 0) -> Result:
+    def move(
+        self,
+        resource: str,
+        node: str = "",
+        *,
+        expect: str = "",
+        wait: float | None = 0,
+        accept_risks: Collection[str] = (),
+    ) -> Result:
         """Move a resource, or its promoted role, to `node`. Without `node`, move it to any other node.
 
         The move adds a location constraint. With `wait`, that constraint is removed after the move, unless the resource
         would then move back. Without `wait`, the constraint stays until `clear` is called.
         """
-        return self.run_action("move", resource, node, expect=expect, wait=wait)
+        return self.run_action("move", resource, node, expect=expect, wait=wait, accept_risks=accept_risks)
 
-    def clear(self, resource: str, node: str = "", *, expect: str = "", wait: float | None = 0) -> Result:
+    def clear(
+        self,
+        resource: str,
+        node: str = "",
+        *,
+        expect: str = "",
+        wait: float | None = 0,
+        accept_risks: Collection[str] = (),
+    ) -> Result:
         """Remove a resource's move and ban constraints."""
-        return self.run_action("clear", resource, node, expect=expect, wait=wait)
+        return self.run_action("clear", resource, node, expect=expect, wait=wait, accept_risks=accept_risks)
 
-    def cleanup(self, resource: str = "", node: str = "", *, expect: str = "", wait: float | None = 0) -> Result:
+    def cleanup(
+        self,
+        resource: str = "",
+        node: str = "",
+        *,
+        expect: str = "",
+        wait: float | None = 0,
+        accept_risks: Collection[str] = (),
+    ) -> Result:
         """Clear failures, by default of all resources on all nodes."""
-        return self.run_action("cleanup", resource, node, expect=expect, wait=wait)
+        return self.run_action("cleanup", resource, node, expect=expect, wait=wait, accept_risks=accept_risks)
 
-    def standby(self, node: str, *, expect: str = "", wait: float | None = 0) -> Result:
+    def standby(
+        self, node: str, *, expect: str = "", wait: float | None = 0, accept_risks: Collection[str] = ()
+    ) -> Result:
         """Move all resources off a node."""
-        return self.run_action("standby", node, expect=expect, wait=wait)
+        return self.run_action("standby", node, expect=expect, wait=wait, accept_risks=accept_risks)
 
-    def online(self, node: str, *, expect: str = "", wait: float | None = 0) -> Result:
+    def online(
+        self, node: str, *, expect: str = "", wait: float | None = 0, accept_risks: Collection[str] = ()
+    ) -> Result:
         """End a node's standby."""
-        return self.run_action("online", node, expect=expect, wait=wait)
+        return self.run_action("online", node, expect=expect, wait=wait, accept_risks=accept_risks)
 
 
 def _build_request(text: Text, prune: bool, secrets: FilePath | None, force: bool) -> TextRequest:

@@ -6,6 +6,7 @@ from typing import ClassVar
 
 from hashell.client.diagnostics import Note, Warned
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.hazards import Hazard
 
 
 class NotCommitted(Diagnostic):
@@ -31,12 +32,14 @@ class RecordOverridden(Warned):
     """A change contradicts what an agent or handler has recorded about which node has the current data."""
 
     code: ClassVar[str] = "H120"
+    hazard: ClassVar[Hazard] = Hazard.OUTDATED_REPLICA
 
 
 class UnfencedData(Warned):
     """Shared or replicated data is not protected by fencing."""
 
     code: ClassVar[str] = "H121"
+    hazard: ClassVar[Hazard] = Hazard.UNFENCED_DATA
 
 
 class RecordsKept(Note):

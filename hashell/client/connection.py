@@ -164,6 +164,10 @@ class Connection:
             self.before_change()
             self._is_approved = True
 
+    def revoke_approval(self) -> None:
+        """Make the next change run the `before_change` hook again."""
+        self._is_approved = False
+
     def cib(self) -> Cib:
         """Return the current CIB."""
         from hashell.grammar.editable_cib import Cib

@@ -17,6 +17,7 @@ from hashell.grammar.edit import meta_attributes, nodes, nvpairs, relocation
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
+from hashell.model.hazards import Hazard
 from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
@@ -95,6 +96,8 @@ class Declaration:
     takes_node: bool = False  #: the argument is a node
     warns_of_outage: bool = False  #: the user does not expect a resource to be left without a node
     is_fencing: bool = False  #: an API caller must repeat the node's name, and a token needs fence access
+    #: The hazards that the action exists to override. It has a confirmation of its own instead.
+    overrides: tuple[Hazard, ...] = ()
     is_public: bool = True  #: offered by the Python API and the HTTP server
 
 
@@ -361,7 +364,12 @@ DECLARATIONS: Mapping[str, Declaration] = {
         goal=State.PROMOTED,
     ),
     "force-promote": Declaration(
-        "resource force-promote", _force_promotion, goal=State.PROMOTED, takes_node=True, is_public=False
+        "resource force-promote",
+        _force_promotion,
+        goal=State.PROMOTED,
+        takes_node=True,
+        overrides=(Hazard.OUTDATED_REPLICA,),
+        is_public=False,
     ),
     "demote": Declaration(
         "resource demote",
@@ -393,9 +401,14 @@ DECLARATIONS: Mapping[str, Declaration] = {
         warns_of_outage=True,
         is_public=False,
     ),
-    "fence": Declaration("node fence", request=_fence, on_node=True, is_fencing=True),
+    "fence": Declaration("node fence", request=_fence, on_node=True, is_fencing=True, overrides=tuple(Hazard)),
     "confirm": Declaration(
-        "node clearstate", request=_confirm_down, predict=_predict_down, on_node=True, is_fencing=True
+        "node clearstate",
+        request=_confirm_down,
+        predict=_predict_down,
+        on_node=True,
+        is_fencing=True,
+        overrides=tuple(Hazard),
     ),
     "ticket": _ticket_action(),
     "grant": _ticket_action("grant"),

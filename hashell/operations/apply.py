@@ -26,7 +26,6 @@ from hashell.model.exit_codes import ExitCode
 from hashell.operations.caller import Caller
 from hashell.operations.commit import (
     Commit,
-    announce_risks,
     protect_replicas,
     require_unchanged,
     stopped_for_deletion,
@@ -69,13 +68,12 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
             proposal = propose(caller, request, checks_hosts=False)
             if begun is not None:
                 _require_remainder(begun, proposal.plan, is_exact=bool(expect))
-            authorize(proposal.plan, allow, "" if begun else expect, accept_risks=request.force or bool(expect))
+            authorize(caller, proposal.plan, allow, "" if begun else expect, is_reviewed=request.force or bool(expect))
             caller.plan = begun or proposal.plan
             if proposal.secrets.changes and isinstance(source, LiveSource) and not is_locked:
                 stack.enter_context(ClusterSecrets(caller.connection, source.settings, caller.tell).lock())
                 is_locked = True
                 continue  # the files were read without the lock
-            announce_risks(caller, proposal.before, proposal.after)
             try:
                 if proposal.to_stop and not caller.is_file:
                     protect_replicas(caller, proposal.before, proposal.after)  # a refusal must stop nothing

@@ -18,7 +18,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.operations.context import Context
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Incomplete, Refused, with_exit_code
-from hashell.operations.harm import Risk
+from hashell.operations.harm import Risk, RiskNotAccepted, parse_hazards
 from hashell.operations.results import Plan, Result
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.acl_filter import has_history
@@ -37,16 +37,18 @@ class Caller(Context):
         local: bool = False,
         on_note: Callable[[str], None] = lambda message: None,
         on_progress: Callable[[str], None] = lambda message: None,
-        on_risks: Callable[[Sequence[Risk]], None] = lambda risks: None,
+        on_risks: Callable[[Sequence[Risk]], None] | None = None,
+        accepting_argument: str = 'accept_risks=["{}"]',
     ) -> None:
-        self.connection = Connection(lambda: environ, self.tell, lambda: source, user=user, is_local=local)
+        super().__init__(Connection(lambda: environ, self.tell, lambda: source, user=user, is_local=local))
+        self.accepting_argument = accepting_argument
         self.read_only = read_only
         self.messages: list[Diagnostic] = []
         self.plan: Plan | None = None  #: the plan that the call has begun to carry out
         #: What a local connection can roll back, since it keeps no rollback record.
         self.observed_changes: Sequence[Change] = ()
         self._on_note, self._on_progress = on_note, on_progress
-        self._on_risks = on_risks  # may ask a user, and raise HashellError to prevent the change
+        self._on_risks = on_risks  # asks a user about hazards, and raises HashellError unless they agree
         self._change_count = 0
 
     def tell(self, *diagnostics: Diagnostic) -> None:
@@ -62,8 +64,12 @@ class Caller(Context):
         self._on_note(text)
 
     def confirm_risks(self, risks: Iterable[Risk]) -> None:
-        """Let `on_risks` refuse a change. The caller has seen the risks in the plan, which has the stops as steps."""
-        self._on_risks(list(risks))
+        """Raise HashellError unless every hazard is accepted. The plan has the warnings, and the stops as steps."""
+        unaccepted = self.list_unaccepted(risks)
+        if unaccepted and self._on_risks is not None:
+            self._on_risks(unaccepted)
+            self.confirmed.update(risk.message for risk in unaccepted)
+        self.require_accepted(unaccepted)
 
     def insist(self, question: str) -> bool:
         return False
@@ -79,7 +85,8 @@ class Caller(Context):
         The cached CIB of a lost connection would be stale.
         """
         self.messages, self.plan, self.is_committed = [], None, False
-        self.announced.clear()
+        self.forget_risks()
+        self.connection.revoke_approval()
         self._change_count = self.connection.change_count
         if self.connection.opened is not None:
             try:
@@ -127,24 +134,27 @@ class Caller(Context):
         return found[0]
 
     @contextmanager
-    def changing(self, purpose: str) -> Iterator[None]:
+    def changing(self, purpose: str, accept_risks: Iterable[str] = ()) -> Iterator[None]:
         """Wrap an API call that changes the cluster, refusing it on a read-only connection.
 
-        `purpose` names the call. If the call fails after it has changed something, its HashellError is re-raised as
-        `Incomplete`, which carries the partial result.
+        `purpose` names the call, and `accept_risks` the hazards that it may have. If the call fails after it has
+        changed something, its HashellError is re-raised as `Incomplete`, which carries the partial result.
         """
         if self.read_only:
             raise deny(f"cannot run {purpose}: this connection is read-only")
+        hazards = parse_hazards([accept_risks] if isinstance(accept_risks, str) else accept_risks)
         self.connection.purpose = purpose
         self.begin()
         self.cluster().record.begin_command()
         try:
             recording = self.cluster().without_record() if self.connection.is_local else nullcontext()
-            with recording, self.connection.deferring_caveats():
+            with recording, self.connection.deferring_caveats(), self.accepting(hazards):
                 yield
         except HashellError as error:
             if self.connection.change_count > self._change_count:
                 raise Incomplete(error, self.build_result()) from None
+            if self.plan is not None and isinstance(error.diagnostics[0], RiskNotAccepted):
+                raise Refused(error, getattr(error, "plan", self.plan)) from None
             if self.messages and not isinstance(error, Refused):
                 raise HashellError(*error.diagnostics, *self.messages, exit_code=error.exit_code) from None
             raise

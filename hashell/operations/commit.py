@@ -1,9 +1,9 @@
 """The step through which every front end changes the configuration.
 
-It keeps the cluster's data records, announces the change's risks, sets wait_for_all for a new replica that needs it,
-and stops running resources under their old constraints before it deletes them. tests/operations/test_writers.py fails
-for code that writes the configuration in another way. Afterwards, `warn_of_unfit_hosts` checks the hosts for the
-resources that were added.
+It keeps the cluster's data records, announces the change's risks and refuses it unless the user accepts their hazards,
+sets wait_for_all for a new replica that needs it, and stops running resources under their old constraints before it
+deletes them. tests/operations/test_writers.py fails for code that writes the configuration in another way. Afterwards,
+`warn_of_unfit_hosts` checks the hosts for the resources that were added.
 """
 
 from __future__ import annotations
@@ -17,13 +17,14 @@ from typing import TYPE_CHECKING
 from hashell.authoring.deletion_checks import deleted_resources, list_services
 from hashell.authoring.record_keeping import check_adoptions, check_data, keep_records
 from hashell.client.diagnostics import Warned
-from hashell.client.sources import LiveSource
+from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import has_secrets
 from hashell.operations.actions import Edit
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State
+from hashell.operations.harm import Risk, refuse_risks
 
 if TYPE_CHECKING:
     from lxml.etree import _Element as Element
@@ -69,12 +70,7 @@ class Commit:
         cib.notes += result.list_notes()
 
     def run(
-        self,
-        *,
-        may_ask: bool = True,
-        must_stop: bool = False,
-        seconds: float | None = None,
-        takes_back: Sequence[str] = (),
+        self, *, must_stop: bool = False, seconds: float | None = None, takes_back: Sequence[str] = ()
     ) -> tuple[Element, Cib]:
         """Announce the risks, stop what is to be deleted, and commit. Return the CIB before and after the commit.
 
@@ -82,7 +78,7 @@ class Commit:
         undone. `seconds` limits the wait for the stop. `takes_back` has the ids of the changes that this one reverts.
         """
         context = self._context
-        announce_risks(context, self.before, self.after.root, may_ask=may_ask)
+        announce_risks(context, self.before, self.after.root)
         protect_replicas(context, self.before, self.after.root)
         with ExitStack() as stack:
             end_stops = None
@@ -124,38 +120,62 @@ class Commit:
         return current
 
     def _write(self, end_stops: Edit | None, takes_back: Sequence[str]) -> tuple[Element, Cib]:
+        context, cluster = self._context, self._context.cluster()
+        source = cluster.source if context.checks_risks else None
+
         def edit(cib: Cib) -> None:
             if cib.root is self.before:
                 cib.root, cib.notes = self.after.root, self.after.notes
                 return
             if end_stops is not None:  # the edit would take the target roles for a conflicting change
                 end_stops(cib)
+            current = deepcopy(cib.root)
             self._apply(cib)
+            # Two changes that are safe alone may not be so together: one disables fencing, the other adds data.
+            context.require_accepted(_find_risks(current, cib.root, source))
 
-        cluster = self._context.cluster()
         cluster.takes_back = tuple(takes_back)
         try:
-            return self._context.connection.change(edit, read=self.before if end_stops is None else None)
+            return context.connection.change(edit, read=self.before if end_stops is None else None)
         finally:
             cluster.takes_back = ()
 
 
-def announce_risks(context: Context, before: Element, after: Element, *, may_ask: bool = True) -> None:
-    """Ask a user at a terminal about the risks of a commit, and warn any other. Raises HashellError if they decline.
+def announce_risks(context: Context, before: Element, after: Element) -> None:
+    """Have the front end confirm the risks of a commit. Raises HashellError if it is refused.
 
-    A front end can call this ahead of the commit, which then repeats nothing.
+    Call this ahead of the commit if other steps precede it. The commit then repeats no warning or question.
     """
+    context.connection.approve_change()
     context.warn_once(*check_adoptions(before, after))
-    if not context.checks_risks:
-        context.warn_once(*check_data(before, after))
-        return
-    from hashell.operations.risks import find_commit_risks
+    context.confirm_risks(list_risks(context, before, after))
 
-    risks = find_commit_risks(before, after, context.cluster().source)
-    if may_ask:
-        context.confirm_risks(risks)
-    else:
-        context.warn_once(*(risk.as_diagnostic() for risk in risks))
+
+def list_risks(context: Context, before: Element, after: Element) -> list[Risk]:
+    """Return the risks of a change to a context's cluster or file."""
+    return _find_risks(before, after, context.cluster().source if context.checks_risks else None)
+
+
+def refuse_hazards(before: Element, after: Element, source: Source | None) -> None:
+    """Raise HashellError if a change has a hazard. This is for the bundled tools, whose --force skips the call.
+
+    Both CIBs must be complete, and are not modified. Quorum is not checked, because agents write without it.
+    """
+    refuse_risks(_find_risks(before, after, source if isinstance(source, LiveSource) else None), "--force")
+
+
+def _find_risks(before: Element, after: Element, cluster: Source | None) -> list[Risk]:
+    """Return the risks of a change to a running cluster or, without one, those that the configuration shows."""
+    if cluster is None:
+        return find_configuration_risks(before, after)
+    from hashell.operations.risks import find_commit_risks  # it loads the scheduler
+
+    return find_commit_risks(before, after, cluster)
+
+
+def find_configuration_risks(before: Element, after: Element) -> list[Risk]:
+    """Return the risks that a change introduces and that the configuration alone shows, as in a CIB file."""
+    return [*map(Risk.of_data_loss, check_data(before, after))]
 
 
 def protect_replicas(context: Context, before: Element, after: Element) -> None:
@@ -288,7 +308,6 @@ def commit_workspace(
     space: Workspace,
     *,
     force: bool = False,
-    may_ask: bool = True,
     replace: bool = False,
     last: bool = False,
     known: Collection[Diagnostic] = (),
@@ -302,13 +321,12 @@ def commit_workspace(
     """
     if not space.begin_commit(force=force, known=known, shown=shown):
         return False
-    context.connection.approve_change()
     results: list[tuple[Element, Cib]] = []
 
     def send() -> None:
         with space.build_edit(replace=replace, shown=shown) as edit:
             commit = Commit(context, edit, overrides=space.overrides, read=space.present())
-            results.append(commit.run(may_ask=may_ask, takes_back=takes_back))
+            results.append(commit.run(takes_back=takes_back))
 
     with context.connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
         if needs_secrets(context, space.config.root):
@@ -333,4 +351,5 @@ def deliver_secrets(
     """Copy the secrets that the nodes will need, and call `send`. Bans for unreachable nodes are added to `draft`."""
     from hashell.client.secrets.delivery import SecretDelivery
 
+    announce_risks(context, before, after)  # a refusal must deliver nothing
     SecretDelivery(context.connection, before, after, context.tell, force=force).commit(draft, send)

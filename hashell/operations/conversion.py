@@ -9,6 +9,7 @@ from hashell.authoring.declarative_config.secret_masking import mask_text
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Place, printable
 from hashell.operations import results
+from hashell.operations.harm import RiskNotAccepted
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 
@@ -29,11 +30,9 @@ def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Mess
     for each in diagnostics:
         place = each.place or Place()
         text, remedy = (printable(mask_text(text)) for text in (each.text(), each.remedy()))
-        messages.append(
-            results.Message(
-                each.code, each.stable_reason(), str(each.severity), text, remedy, place.file, place.line, place.column
-            )
-        )
+        kind = each.code, each.stable_reason(), str(each.severity)
+        risk = each.risk if isinstance(each, RiskNotAccepted) else ""
+        messages.append(results.Message(*kind, text, remedy, place.file, place.line, place.column, risk))
     return tuple(dict.fromkeys(messages))
 
 

@@ -9,7 +9,7 @@ from hashell.operations.results import Message, Plan, Result
 
 
 class Refused(HashellError):
-    """The error for a change that differs from its reviewed dry run, or is more disruptive than was allowed.
+    """The error for a change that differs from its reviewed dry run, or has a disruption or risk that was not allowed.
 
     Nothing was changed. `plan` describes what the change would have done.
     """
@@ -25,7 +25,7 @@ class Incomplete(HashellError):
     def __init__(self, cause: HashellError, result: Result) -> None:
         # REFUSED promises that nothing was changed.
         super().__init__(
-            *cause.diagnostics, exit_code=ExitCode.ERROR if isinstance(cause, Refused) else cause.exit_code
+            *cause.diagnostics, exit_code=ExitCode.ERROR if cause.exit_code is ExitCode.REFUSED else cause.exit_code
         )
         self.result = result
 

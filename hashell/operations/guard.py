@@ -30,6 +30,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import substitute
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.hazards import Hazard
 from hashell.model.text.xml_format import parse
 from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
@@ -170,7 +171,8 @@ class _Unattended(Context):
     """The connection of the rollback, whose messages nobody reads."""
 
     def __init__(self, place: Source) -> None:
-        self.connection = Connection(place=lambda: place)
+        # Refusing the rollback would leave the user locked out, and it only restores what was in use before.
+        super().__init__(Connection(place=lambda: place), accepted=Hazard)
         self.connection.purpose = "automatic rollback of an unconfirmed change"
 
     def tell(self, *diagnostics: Diagnostic) -> None:

@@ -1,23 +1,25 @@
-"""The kinds of harm that a change can do, and who must confirm each."""
+"""The kinds of harm that a change can do, and who must confirm or accept each."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import ClassVar, NamedTuple
 
-from hashell.client.diagnostics import Note, Warned
-from hashell.model.diagnostics import Diagnostic
+from hashell.client.diagnostics import CommandFailed, FreeTextDiagnostic, Note, Warned
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 
 
 class Harm(Enum):
-    """What a risk threatens, which decides who must confirm it. Everyone else gets a warning.
+    """What a risk threatens. For a risk without a hazard, this decides who must confirm it; others get a warning.
 
     The monitor confirms every change anyway, and shows the risks in its prompt.
     """
 
-    DUPLICATE = auto()  #: a resource could run twice; needs confirmation in the shell and the API
-    DATA_LOSS = auto()  #: a data record is overridden, or data has no fencing; needs confirmation only if typed
+    DUPLICATE = auto()  #: a resource could run twice; has a hazard, unless the command exists to override
+    DATA_LOSS = auto()  #: data or the change itself could be lost; has a hazard, with the same exception
     OUTAGE = auto()  #: a service has no node left, or an absent node is fenced; needs confirmation in the shell
     DEFERRED = auto()  #: maintenance has held back a stop or a fencing; needs confirmation only at a terminal
     FUTILE = auto()  #: the action is predicted to miss its goal; needs confirmation only at a terminal
@@ -30,24 +32,30 @@ class Risk(NamedTuple):
 
     harm: Harm
     message: str
-    hint: str = ""
+    hint: str = ""  #: the safe way
     question: str = ""  #: for a prompt, if the message is not suitable
     warning: Diagnostic | None = None  #: the diagnostic that reports the risk, if it has a code of its own
     hazard: Hazard | None = None  #: if set, the change is refused unless the user accepts this
 
     @classmethod
     def of_data_loss(cls, warning: Diagnostic) -> Risk:
-        """Return the risk that a warning about data describes."""
-        text = warning.text()
-        return cls(Harm.DATA_LOSS, text, warning.remedy(), f"{text[:1].upper()}{text[1:]}", warning)
+        """Return the risk that a warning describes. The warning's attribute `hazard` names it."""
+        return cls(Harm.DATA_LOSS, warning.text(), warning.remedy(), "", warning, getattr(warning, "hazard", None))
 
-    def needs_confirmation(self, *, is_attended: bool, in_scripts: bool, is_typed: bool = True) -> bool:
-        """Return whether the shell must ask. `in_scripts` is false for a command that never fails a script."""
-        if self.harm is Harm.DATA_LOSS:
-            return is_attended and is_typed
+    def needs_confirmation(self, *, is_attended: bool, in_scripts: bool) -> bool:
+        """Return whether the shell must ask about a risk without a hazard, a question that -y answers.
+
+        `in_scripts` is false for a commit of the working copy, which prints its plan instead.
+        """
         if self.harm in (Harm.STALE_START, Harm.STOP):
             return False
-        return is_attended or in_scripts and self.harm in (Harm.DUPLICATE, Harm.OUTAGE)
+        return is_attended or (in_scripts and self.harm not in (Harm.DEFERRED, Harm.FUTILE))
+
+    def as_question(self) -> str:
+        """Return the sentence that describes the risk in a prompt."""
+        if self.hazard is None:
+            return self.question or self.message
+        return f"Risk {self.hazard}: {self.message}" + (f" ({self.hint})" if self.hint else "")
 
     def as_diagnostic(self) -> Diagnostic:
         if self.warning is not None:
@@ -55,3 +63,51 @@ class Risk(NamedTuple):
         if self.harm in (Harm.STALE_START, Harm.STOP):
             return Note(message=self.message)
         return Warned(message=self.message, hint=self.hint)
+
+
+#: The risk of any change of the CIB in a partition without quorum.
+NO_QUORUM = Risk(
+    Harm.DATA_LOSS,
+    "there is no quorum, so the change may have no effect, and may be discarded when the other nodes rejoin",
+    "make it on a node that has quorum, or restore quorum first",
+    hazard=Hazard.NO_QUORUM,
+)
+
+
+class RiskNotAccepted(FreeTextDiagnostic):
+    """A change was refused, because the user has not accepted one of its risks by name."""
+
+    code: ClassVar[str] = "H130"
+    exit_code: ClassVar[ExitCode] = ExitCode.REFUSED
+    risk: str
+    argument: str  #: what accepts the risk in the front end that reports it
+    says = "refused because of the risk {risk}: {message}"
+
+    def remedy(self) -> str:
+        return "; ".join(filter(None, (self.hint, f"to accept the risk: {self.argument}")))
+
+
+def refuse_risks(risks: Iterable[Risk], argument: str) -> None:
+    """Raise HashellError with one diagnostic for each risk that has a hazard, if there is any.
+
+    `argument` is what accepts a risk in the front end, with `{}` in place of its name.
+    """
+    errors = [
+        RiskNotAccepted(message=each.message, hint=each.hint, risk=str(hazard), argument=argument.format(hazard))
+        for each in risks
+        if (hazard := each.hazard)
+    ]
+    if errors:
+        raise HashellError(*dict.fromkeys(errors))
+
+
+def parse_hazards(values: Iterable[str]) -> frozenset[Hazard]:
+    """Return the hazards that a user has named, also in lists with commas. Raises HashellError for any other name."""
+    names = [name.strip() for value in values for name in str(value).split(",")]
+    known = sorted(hazard.value for hazard in Hazard)
+    for name in names:
+        if name not in known:
+            message, hint = f"cannot accept '{name}': no risk has this name", f"expected {', '.join(known)}"
+            error = CommandFailed(message=message, hint=hint, reason="invalid-value")
+            raise HashellError(error, exit_code=ExitCode.USAGE)
+    return frozenset(map(Hazard, names))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 
 from hashell.authoring.declarative_config.comparison import index_objects
 from hashell.authoring.declarative_config.reconciliation import Leftovers
@@ -17,11 +18,13 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.cib.merge import are_elements_equal
-from hashell.model.diagnostics import Diagnostic
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.hazards import Hazard
+from hashell.operations.context import Context
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Refused
 from hashell.operations.harm import Harm, Risk
-from hashell.operations.results import Change, Kept, Plan, Step
+from hashell.operations.results import Change, Kept, Message, Plan, Step
 
 _REVIEW = "review-required"
 
@@ -33,12 +36,12 @@ class ReviewRequired(Warned):
         return _REVIEW
 
 
-def convert_risks(risks: Iterable[Risk]) -> list[Diagnostic]:
-    """Return the diagnostics for a plan's risks. A risk that a resource runs twice requires a review."""
-    return [
-        ReviewRequired(message=risk.message, hint=risk.hint) if risk.harm is Harm.DUPLICATE else risk.as_diagnostic()
-        for risk in risks
-    ]
+def _convert_risk(risk: Risk) -> Message:
+    """Return the warning for a risk of a plan. A second start that the action exists to permit requires a review."""
+    if risk.harm is Harm.DUPLICATE and risk.hazard is None:
+        risk = risk._replace(warning=ReviewRequired(message=risk.message, hint=risk.hint))
+    (message,) = convert_diagnostics([risk.as_diagnostic()])
+    return replace(message, risk=str(risk.hazard or ""))
 
 
 def list_changes(before: Configuration, after: Configuration) -> list[Change]:
@@ -94,6 +97,7 @@ def build_plan(
     changes: Sequence[Change],
     steps: Sequence[Step],
     diagnostics: Sequence[Diagnostic],
+    risks: Iterable[Risk] = (),
     leftovers: Leftovers | None = None,
 ) -> Plan:
     """Build the API's `Plan` result from configuration changes, predicted cluster actions and diagnostics.
@@ -102,9 +106,11 @@ def build_plan(
     """
     leftovers = leftovers or Leftovers()
     disruptive = sorted((s.disruption, s.action, s.resource, s.origin, s.node) for s in steps if s.disruption)
-    risks = [each.text() for each in diagnostics if isinstance(each, ReviewRequired)]
+    warnings = {message.text: message for message in map(_convert_risk, risks)}
+    messages = (*warnings.values(), *(each for each in convert_diagnostics(diagnostics) if each.text not in warnings))
+    reviewed = [each.text for each in messages if each.risk or each.reason == _REVIEW]
     return Plan(
-        id=compute_revision(json.dumps([summarize_changes(changes), disruptive, risks])),
+        id=compute_revision(json.dumps([summarize_changes(changes), disruptive, reviewed])),
         changed=bool(changes),
         changes=tuple(changes),
         steps=tuple(steps),
@@ -114,15 +120,17 @@ def build_plan(
             for name, pair in leftovers.kept
         ),
         extra=tuple(leftovers.extra),
-        diagnostics=convert_diagnostics(diagnostics),
+        diagnostics=messages,
+        risks=tuple(sorted({each.risk for each in messages} - {""})),
     )
 
 
-def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: bool = False) -> None:
+def authorize(context: Context, plan: Plan, allow: Collection[str], expect: str, *, is_reviewed: bool = False) -> None:
     """Raise Refused unless the API caller has approved `plan`, the predicted effects of a change.
 
     `expect` is the id of the plan that the caller reviewed; if given, it must match. `allow` must list each kind of
-    disruption that the plan causes. A plan with risk warnings also needs `expect` or `accept_risks`.
+    disruption that the plan causes. Its hazards must be accepted by name, and its other warnings that require a review
+    need `expect` or `is_reviewed`.
 
     A plan that changes nothing always passes, so that a request can be repeated after its reply was lost.
     """
@@ -137,12 +145,17 @@ def authorize(plan: Plan, allow: Collection[str], expect: str, *, accept_risks: 
             ),
             plan,
         )
+    named = (each for each in plan.diagnostics if each.risk)
+    try:
+        context.confirm_risks(Risk(Harm.DATA_LOSS, each.text, each.remedy, hazard=Hazard(each.risk)) for each in named)
+    except HashellError as error:
+        raise Refused(error, plan) from None
     if steps := [step for step in plan.steps if step.disruption and step.disruption not in allow]:
         effects = ", ".join(dict.fromkeys(f"{step.disruption} {step.resource or step.node}" for step in steps))
         hint = f"to permit that: --allow {','.join(plan.disruptions)}"
         raise Refused(failed(f"the change would {effects}", hint, reason="disruption-not-allowed"), plan)
     risks = [each.text for each in plan.diagnostics if each.reason == _REVIEW]
-    if risks and not expect and not accept_risks:
+    if risks and not expect and not is_reviewed:
         raise Refused(
             failed("; ".join(risks), f"to accept the risk: --expect {plan.id}", reason="review-required"), plan
         )

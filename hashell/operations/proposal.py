@@ -19,7 +19,7 @@ from hashell.authoring.declarative_config.reconciliation import Leftovers, recon
 from hashell.authoring.declarative_config.runtime_values import find_lost_constraints
 from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.authoring.declarative_config.text_editing import apply_edited, compute_revision, render_editable
-from hashell.authoring.record_keeping import check_adoptions, check_data
+from hashell.authoring.record_keeping import check_adoptions
 from hashell.authoring.validation import downgrade_to_warning
 from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import Warned, failed
@@ -36,7 +36,7 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import Edit, edit_copy
 from hashell.operations.caller import Caller, deny
-from hashell.operations.commit import warn_of_unfit_hosts
+from hashell.operations.commit import list_risks, warn_of_unfit_hosts
 from hashell.operations.deletions import (
     build_stopping_cib,
     list_stops_before_deletion,
@@ -45,9 +45,8 @@ from hashell.operations.deletions import (
 )
 from hashell.operations.errors import with_exit_code
 from hashell.operations.harm import Harm
-from hashell.operations.plans import ReviewRequired, build_plan, convert_risks, list_changes
+from hashell.operations.plans import ReviewRequired, build_plan, list_changes
 from hashell.operations.results import Plan, Step
-from hashell.operations.risks import find_commit_risks
 from hashell.operations.secrets import SecretSync, read_secret_directory
 from hashell.operations.steps import join_transitions, predict_steps
 from hashell.status.dashboard.board import Board
@@ -109,13 +108,16 @@ def propose(caller: Caller, request: TextRequest, *, checks_hosts: bool = True) 
     secrets = SecretSync(caller, before, after, values)
     changes = list_changes(workspace.original, workspace.config)
     steps, to_stop = _predict(caller, before, after, {each.id for each in changes}) if changes else ([], [])
-    if not caller.is_file and not (
+    risks = caller.find_quorum_risks()
+    if not (risks or caller.is_file) and not (
         is_true(before.get("have-quorum")) and before.find("status/node_state[@join='member']") is not None
     ):
         caller.tell(ReviewRequired(message="this partition has no quorum or no DC, so its view may be out of date"))
+    if changes:  # the steps show the stops
+        risks += [risk for risk in list_risks(caller, before, after) if risk.harm is not Harm.STOP]
     if checks_hosts:
         warn_of_unfit_hosts(caller, before, after)
-    plan = build_plan([*changes, *secrets.changes], steps, caller.take_messages(), leftovers)
+    plan = build_plan([*changes, *secrets.changes], steps, caller.take_messages(), risks, leftovers)
     return Proposal(plan, before, after if changes else before, secrets, named, to_stop)
 
 
@@ -178,11 +180,6 @@ def _predict(caller: Caller, before: Element, after: Element, changed: set[str])
         steps = join_transitions(predict_steps(caller, before, stopping), predict_steps(caller, stopped, final))
     else:
         steps = predict_steps(caller, before, after)
-    if caller.is_file:
-        caller.tell(*check_data(before, after))
-    else:
-        risks = find_commit_risks(before, after, caller.cluster().source)
-        caller.tell(*convert_risks(risk for risk in risks if risk.harm is not Harm.STOP))  # the steps show the stops
     caller.tell(*check_adoptions(before, after))
     for constraint, members in find_lost_constraints(before, after):
         caller.tell(

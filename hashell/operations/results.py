@@ -24,6 +24,7 @@ class Message:
     file: str
     line: int  #: 0 if the message has no location
     column: int
+    risk: str = ""  #: the name of the risk that the message reports, as `accept_risks` takes it
 
 
 @dataclass(frozen=True)
@@ -231,6 +232,7 @@ class Plan:
     kept: tuple[Kept, ...]
     extra: tuple[str, ...]  #: objects and options that the files do not name
     diagnostics: tuple[Message, ...]
+    risks: tuple[str, ...] = ()  #: the values that `accept_risks` needs
 
 
 @dataclass(frozen=True)

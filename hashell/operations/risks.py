@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.deletion_checks import deleted_resources
 from hashell.authoring.diagnostics import RecordOverridden
-from hashell.authoring.record_keeping import check_data, describe_outdated_promotion
+from hashell.authoring.record_keeping import describe_outdated_promotion
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned
@@ -26,6 +26,7 @@ from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_i
 from hashell.model.data_records import list_outdated
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.hazards import Hazard
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.start_alone import read_policy
@@ -35,6 +36,7 @@ from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, score
+from hashell.operations.commit import find_configuration_risks
 from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
 from hashell.operations.guests import find_unfit_targets
@@ -86,7 +88,7 @@ def find_risks(
 
 def find_commit_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
     """Return the risks that every commit announces: those that its plan of actions does not show."""
-    risks = [*map(Risk.of_data_loss, check_data(before, after)), *find_address_risks(before, after, source)]
+    risks = [*find_configuration_risks(before, after), *find_address_risks(before, after, source)]
     risks += _find_stale_starts(before, after, source)
     try:
         risks += find_maintenance_risks(before, after)
@@ -216,7 +218,7 @@ def find_maintenance_risks(before: _Element, after: _Element) -> Iterator[Risk]:
     Stopping a remote node's connection resource counts as such a change, because it ends that node's maintenance.
     """
     if harm := describe_disconnect_risk(before, after):
-        yield Risk(Harm.DUPLICATE, harm)
+        yield Risk(Harm.DUPLICATE, harm, hazard=Hazard.DOUBLE_START)
     is_quorate = before.get("have-quorum") != "0"
     states = before.iterfind("status/node_state")
     is_whole = is_quorate and all(is_member(state) and state.get("crmd") != "0" for state in states)
@@ -247,6 +249,8 @@ def find_maintenance_risks(before: _Element, after: _Element) -> Iterator[Risk]:
             Harm.DUPLICATE,
             f"{' '.join(freed.doubled)} would be started{later}, and may still run on an absent node that has not "
             "been fenced; two running copies can corrupt data",
+            "start the absent node first, or make sure that it is off and run `node clearstate NODE`",
+            hazard=Hazard.DOUBLE_START,
         )
 
 
@@ -271,7 +275,7 @@ def find_address_risks(before: _Element, after: _Element, source: Source | None)
                 f"{host} is connected to it and runs Pacemaker, which does not stop them first"
             )
             hint = f"before the change: `node standby {node.name}`; after it: `node online {node.name}`"
-            yield Risk(Harm.DUPLICATE, message, hint, f"{message[:1].upper()}{message[1:]} ({hint})")
+            yield Risk(Harm.DUPLICATE, message, hint, hazard=Hazard.DOUBLE_START)
 
 
 def _runs_hashell(source: Source | None, node: str) -> bool:

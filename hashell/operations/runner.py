@@ -131,7 +131,8 @@ class Runner:
         if is_edited:
             reverted = [each.change.ident for each in self.actions if each.change]
             must_stop = self.declaration.may_delete
-            commit_edit(context, self.edit, must_stop=must_stop, seconds=seconds, takes_back=reverted)
+            with context.accepting(self.declaration.overrides):
+                commit_edit(context, self.edit, must_stop=must_stop, seconds=seconds, takes_back=reverted)
         elif self.declaration.edit is not None:
             context.connection.check_stored()
         if request is not None:
@@ -173,7 +174,7 @@ def find_action_risks(
         state = State.OFF_NODE if first.argument else State.STOPPED
         stops = [Goal(action.subject, state, action.argument) for action in actions]
         risks += find_missed_goals(f"restart of {' '.join(goal.name for goal in stops)}", after, stops)
-    return risks
+    return [risk._replace(hazard=None) if risk.hazard in first.declaration.overrides else risk for risk in risks]
 
 
 def _find_deletion_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:

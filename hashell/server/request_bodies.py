@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 from aiohttp import web
 
 from hashell import api
+from hashell.model.hazards import Hazard
 from hashell.server import request_limits
 from hashell.server.responses import HttpError
 
@@ -18,6 +19,7 @@ T = TypeVar("T")
 
 _NOT_IN_XML = "[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]"
 _DISRUPTIONS = {"choices": tuple(sorted(api.DISRUPTIONS))}
+_RISKS = {"choices": tuple(sorted(hazard.value for hazard in Hazard))}
 
 
 @dataclass(frozen=True)
@@ -42,11 +44,13 @@ class PlanRequest:
 class ApplyRequest(PlanRequest):
     """The body of a request to apply a configuration.
 
-    `allow` lists the permitted disruptions, and `expect` is the id of the plan that the client reviewed.
+    `allow` lists the permitted disruptions, `accept_risks` the accepted risks, and `expect` is the id of the plan that
+    the client reviewed.
     """
 
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
     expect: str = ""
+    accept_risks: tuple[str, ...] = field(default=(), metadata=_RISKS)
 
 
 @dataclass(frozen=True)
@@ -67,6 +71,7 @@ class EditRequest(EditPlanRequest):
 
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
     expect: str = ""
+    accept_risks: tuple[str, ...] = field(default=(), metadata=_RISKS)
 
 
 @dataclass(frozen=True)
@@ -93,6 +98,7 @@ class ActionRequest(ActionPlanRequest):
     expect: str = ""
     wait: int = 0
     confirm: str = ""
+    accept_risks: tuple[str, ...] = field(default=(), metadata=_RISKS)
 
 
 @dataclass(frozen=True)
@@ -116,6 +122,7 @@ class DraftRequest:
     edits: tuple[FormEdit, ...]
     allow: tuple[str, ...] = field(default=(), metadata=_DISRUPTIONS)
     expect: str = ""
+    accept_risks: tuple[str, ...] = field(default=(), metadata=_RISKS)
 
 
 @dataclass(frozen=True)

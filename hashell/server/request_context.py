@@ -165,7 +165,12 @@ async def call_api(request: web.Request, call: Callable[[ServedCluster], T], *, 
 
     def work() -> T:
         context = operations.Caller(
-            dict(os.environ), services.watcher.source, user=user, read_only=read_only, local=True
+            dict(os.environ),
+            services.watcher.source,
+            user=user,
+            read_only=read_only,
+            local=True,
+            accepting_argument='"accept_risks": ["{}"]',
         )
         context.observed_changes = [each.change for each in view.changes.values() if each.change is not None]
         with ServedCluster(context) as cluster:

@@ -24,6 +24,7 @@ _STATUS_BY_EXIT_CODE = {
 _STATUS_BY_REASON = {
     "plan-changed": (412, "plan-changed"),
     "disruption-not-allowed": (409, "disruption-not-allowed"),
+    "risk-not-accepted": (409, "risk-not-accepted"),
     "review-required": (409, "review-required"),
     "cluster-starting": (503, "unavailable"),
     "no-such-resource": (404, "not-found"),

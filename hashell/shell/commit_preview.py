@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.authoring.record_keeping import check_adoptions
 from hashell.client.diagnostics import Warned
 from hashell.model.diagnostics import HashellError
-from hashell.operations.commit import announce_risks, warn_of_unfit_hosts
+from hashell.operations.commit import list_risks, warn_of_unfit_hosts
 from hashell.operations.shadows import with_live_status
 from hashell.shell.lease_state import read_expired_node_ids, read_lease_state
 from hashell.shell.session import Session
@@ -68,7 +69,10 @@ def warn_of_risks(session: Session, *, replace: bool = False) -> None:
     """Print the risks that committing the working copy would announce, for a command that only shows the plan."""
     space = session.workspace
     before, after = space.present(), space.outcome(replace=replace)
-    announce_risks(session, before, after, may_ask=False)
+    risks = [*session.find_quorum_risks(), *list_risks(session, before, after)]
+    session.warn_once(*check_adoptions(before, after), *(risk.as_diagnostic() for risk in risks))
+    if names := ",".join(sorted({str(risk.hazard) for risk in session.list_unaccepted(risks)})):
+        session.note(f"in a script, the commit would be refused without --accept-risk {names}")
     warn_of_unfit_hosts(session, before, after)
 
 

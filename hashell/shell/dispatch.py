@@ -16,11 +16,10 @@ from functools import partial
 from hashell.client.diagnostics import Note, failed
 from hashell.grammar.parse.character_checks import check_characters
 from hashell.grammar.tokenizer import LogicalLine, Word, split_words
-from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.spelling import closest_match
-from hashell.shell.command_options import FORM, find_form
+from hashell.shell.command_options import ACCEPT_RISK, FORM, find_form
 from hashell.shell.command_results import Work, report_change, report_errors, run_and_wait
 from hashell.shell.command_suggestions import find_at_other_levels
 from hashell.shell.command_table import Command, Level, iter_unique_levels, load_handler
@@ -130,7 +129,7 @@ def _run_from(session: Session, words: list[Word], start: list[Level]) -> ExitCo
             session.stack[:] = start
             check_characters([words[index]])
             raise HashellError(unknown)
-        return _run_in_form(session, child, words[index:], start)
+        return _run_accepting(session, child, words[index:], start)
     return ExitCode.OK
 
 
@@ -149,6 +148,29 @@ def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
     return unknown.copy_with(
         near="" if word == f"un{near}" else near, elsewhere=find_at_other_levels(session.root, path, word)
     )
+
+
+def _run_accepting(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
+    """Run a command, and any commit that ends its line, with the risks that its `--accept-risk` options name."""
+    is_named = any(word.text.partition("=")[0] == ACCEPT_RISK.name for word in words)
+    if not is_named or command.is_program or any(argument.name == "COMMAND" for argument in command.args):
+        return _run_in_form(session, command, words, start)
+    from hashell.operations.harm import parse_hazards
+
+    others, values, rest = [], [], iter(words)
+    for word in rest:
+        name, equals, value = word.text.partition("=")
+        if name == ACCEPT_RISK.name:
+            values.append(value if equals else next(rest, word.named("")).text)
+        else:
+            others.append(word)
+    try:
+        hazards = parse_hazards(values)
+    except HashellError:
+        session.stack[:] = start
+        raise
+    with session.accepting(hazards):
+        return _run_in_form(session, command, others, start)
 
 
 def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
@@ -363,11 +385,8 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     session.warn_of_ignored(arguments.ignored)
     if not command.confirmed or not arguments.has("--yes"):
         return _call(session, command, words, arguments)
-    options, session.options = session.options, replace(session.options, yes=True)
-    try:
+    with session.agreeing():
         return _call(session, command, words, arguments)
-    finally:
-        session.options = options
 
 
 def _refuse_late_dry_run(command: Command, given: list[str]) -> None:

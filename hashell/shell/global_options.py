@@ -7,6 +7,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from hashell.shell.command_options import (
+    ACCEPT_RISK,
     FORM,
     YES,
     Arguments,
@@ -19,6 +20,7 @@ from hashell.shell.command_options import (
 from hashell.shell.programs import PROGRAMS
 
 if TYPE_CHECKING:
+    from hashell.model.hazards import Hazard
     from hashell.shell.session import Options
 
 #: Each global option, with the field of `Options` that it sets, if any.
@@ -33,6 +35,7 @@ _FIELDS = {
     Option("--dry-run", "run on a copy of the CIB, and print the difference and the plan"): "dry_run",
     Option("-F --force", "answer yes to all prompts, and commit despite semantic errors"): "force",
     YES: "yes",
+    ACCEPT_RISK: "",
     Option("-n --no", "answer no to all prompts"): "decline",
     Option("-w --wait", "wait for a change to take effect; fail if it does not"): "wait",
     Option("-c --cib", "work on the shadow CIB NAME instead of the live CIB", "NAME", completer="shadows"): "shadow",
@@ -126,6 +129,8 @@ def _build_options(given: Arguments) -> Options:
         if field and given.has(option.name):
             setattr(options, field, given.get(option.name) if option.value else True)
     options.reports = tuple(given.values("--report"))
+    if given.has(ACCEPT_RISK.name):
+        options.accepted = _parse_risk_names(given.values(ACCEPT_RISK.name))
     if options.at and not options.reports:
         raise OptionError("--at needs --report")
     if options.dry_run and options.reports:
@@ -140,6 +145,16 @@ def _build_options(given: Arguments) -> Options:
     if any(s not in ("", "plain", "color", "color-always", "uppercase") for s in options.style.split(",")):
         raise OptionError(f"invalid -D value '{options.style}': expected plain, color or color-always")
     return options
+
+
+def _parse_risk_names(values: list[str]) -> frozenset[Hazard]:
+    from hashell.model.diagnostics import HashellError
+    from hashell.operations.harm import parse_hazards
+
+    try:
+        return parse_hazards(values)
+    except HashellError as error:
+        raise OptionError(f"{error.diagnostics[0].text()}; {error.diagnostics[0].remedy()}") from None
 
 
 def usage_error(message: str) -> int:

@@ -19,6 +19,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.operations.actions import prepare_move
+from hashell.operations.harm import Risk
 from hashell.operations.move import Move
 from hashell.operations.runner import Runner
 from hashell.operations.shadows import with_live_status
@@ -52,6 +53,7 @@ class PreviewSession(Session):
         write_atomically(path, pretty(cib))
         # The origin's environment selects the directories of the agents.
         self.connection = Connection(origin.environ, self.tell, lambda: FileSource(path, is_scratch=True))
+        self.connection.before_change = self.confirm_quorum
         self.is_live = origin.connection.opened is not None and not origin.is_file
         self._expired = read_expired_node_ids(origin, cib) if self.is_live else frozenset()
         self._copied = origin.environ().get("CIB_shadow") or "live"
@@ -68,6 +70,13 @@ class PreviewSession(Session):
     @property
     def checks_risks(self) -> bool:
         return self.is_live
+
+    @property
+    def may_ask_about_hazards(self) -> bool:
+        return self.one_line and self._origin.may_ask_about_hazards and not self.has_agreed
+
+    def find_quorum_risks(self) -> list[Risk]:
+        return self._origin.find_quorum_risks() if self.is_live else []
 
     @property
     def target(self) -> Source:
@@ -120,6 +129,7 @@ class PreviewSession(Session):
             super().invoke(command, arguments)
             return
         self.confirm_risks(Runner(self, request.action).find_risks(), in_scripts=True)
+        self.connection.approve_change()
         move = Move(self.cluster(), request.action.subject, request.edit, request.action.argument, request.origins)
         self.run(move.begin())
         self.run_transition()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import HostChanged, Note, Progress, Warned
-from hashell.lightclass import dataclass, field
+from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import Diagnostic, HashellError, Place, Severity, printable
 from hashell.operations.context import Context
 from hashell.shell.command_definitions.root import root_level
@@ -22,6 +22,7 @@ from hashell.shell.preferences import UNUSED_PREFERENCES, Preferences
 if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
     from hashell.grammar.syntax_tree import Statement
+    from hashell.model.hazards import Hazard
     from hashell.operations.goals import Goal
     from hashell.operations.harm import Risk
     from hashell.shell.command_options import Arguments
@@ -36,6 +37,7 @@ class Options:
     force: bool = False
     yes: bool = False
     decline: bool = False
+    accepted: frozenset[Hazard] = frozenset()
     wait: bool = False
     strict: bool = False
     dry_run: bool = False
@@ -72,8 +74,7 @@ class Session(Context):
         self.terminal = interactive  # there is a terminal for prompts and editors
         self.one_line = False  # a single command was given as arguments, so session state does not outlive it
         self.has_raw_quotes = False  # quotes in those arguments have not been parsed yet
-        self.connection = Connection(self.environ, self._warn_if_asked)
-        self.connection.before_change = self._confirm_without_quorum
+        super().__init__(Connection(self.environ, self._warn_if_asked), self.options.accepted)
         self.connection.while_delayed = self._report_stalled_ring
         self.root = root or root_level()
         self.stack: list[Level] = [self.root]
@@ -307,6 +308,15 @@ class Session(Context):
         """
         return self.options.force or self.options.yes
 
+    @contextmanager
+    def agreeing(self) -> Iterator[None]:
+        """Act as with -y inside a `with` block."""
+        options, self.options = self.options, replace(self.options, yes=True)
+        try:
+            yield
+        finally:
+            self.options = options
+
     def confirm(self, question: str, *, yes: bool = False) -> None:
         """Ask for confirmation of an irreversible action, and raise HashellError unless it is given.
 
@@ -325,21 +335,30 @@ class Session(Context):
         """Whether a user typed the command at a terminal. A script may have a terminal too, but expects no question."""
         return self.terminal and (self.interactive or self.one_line)
 
-    def confirm_risks(self, risks: Iterable[Risk], *, in_scripts: bool = False) -> None:
-        """Print each new risk, or ask about it if its kind of harm requires that. Raises HashellError on a refusal.
+    @property
+    def may_ask_about_hazards(self) -> bool:
+        """Whether a person will answer a question. Automation passes -F and -y routinely, so they accept no hazard."""
+        return self.is_typed and not (self.has_agreed or self.options.decline)
 
-        With `in_scripts`, a script fails for the gravest risks unless it has -y. Otherwise, it is only warned.
+    def confirm_risks(self, risks: Iterable[Risk], *, in_scripts: bool = False) -> None:
+        """Print each new risk, or ask about it if its hazard or harm requires that. Raises HashellError on a refusal.
+
+        With `in_scripts`, a script also fails for an outage unless it has -y. Otherwise, it is only warned of that.
         """
-        asked = []
-        for risk in (each for each in risks if each.message not in self.announced):
-            asks = risk.needs_confirmation(is_attended=self.terminal, is_typed=self.is_typed, in_scripts=in_scripts)
-            if asks and not self.has_agreed:
+        risks = list(risks)
+        if not self.may_ask_about_hazards:
+            self.require_accepted(risks)
+        asked = self.list_unaccepted(risks)
+        for risk in [each for each in risks if each not in asked and each.message not in self.announced]:
+            asks = risk.needs_confirmation(is_attended=self.terminal, in_scripts=in_scripts)
+            if asks and risk.hazard is None and not self.has_agreed:
                 asked.append(risk)
             else:
                 self.warn_once(risk.as_diagnostic())
         if asked:
-            self.confirm(f"{'. '.join(risk.question or risk.message for risk in asked)}. Continue anyway")
+            self.confirm(f"{'. '.join(risk.as_question() for risk in asked)}. Continue anyway")
             self.announced.update(risk.message for risk in asked)
+            self.confirmed.update(risk.message for risk in asked)
 
     # -- the cluster ---------------------------------------------------------------------------------------
 
@@ -347,14 +366,6 @@ class Session(Context):
     def command(self) -> str:
         """A summary of the running shell command that omits parameter values, or "" before the first command."""
         return self.connection.purpose
-
-    def _confirm_without_quorum(self) -> None:
-        """Ask the user at a terminal to confirm a change while the cluster has no quorum.
-
-        A script is not asked: its change is applied, and a warning is printed afterwards.
-        """
-        if self.terminal and not self.has_agreed and self.connection.result_of(self.cluster().lacks_quorum()):
-            self.confirm("There is no quorum, so the change may be discarded when other nodes rejoin. Make it anyway")
 
     def _warn_if_asked(self, warning: Diagnostic) -> None:
         """Print a warning only while a user's command is running, so that background queries stay quiet."""
@@ -432,7 +443,7 @@ class Session(Context):
         """
         if all(level.name != "configure" for level in self.stack):
             self._workspace = None
-        self.announced.clear()
+        self.forget_risks()
         cluster = self.connection.opened
         if cluster is not None and cluster.unrecorded and self.terminal:
             self.tell(Warned(message=f"the change was applied, but cannot be rolled back: {cluster.unrecorded}"))

@@ -26,6 +26,7 @@ class User(Context):
     """A fake user who records all messages, and confirms either every question or none."""
 
     def __init__(self, insists: bool = False) -> None:
+        super().__init__(Connection())
         self.insists = insists
         self.told: list[str] = []
         self.asked: list[str] = []

@@ -106,7 +106,9 @@ async def _apply_draft(request: web.Request) -> web.Response:
     return await make_change(
         request,
         ", ".join(f"add {edit.kind}" if edit.kind else f"edit {edit.subject}" for edit in body.edits),
-        lambda cluster: cluster.edit(*_build_text(cluster, body), allow=body.allow, expect=body.expect),
+        lambda cluster: cluster.edit(
+            *_build_text(cluster, body), allow=body.allow, expect=body.expect, accept_risks=body.accept_risks
+        ),
     )
 
 

@@ -31,7 +31,11 @@ async def apply(request: web.Request) -> web.Response:
     body = await read_body(request, request_bodies.ApplyRequest)
     expect = _read_expected_plan(request, body.expect)
     return await make_change(
-        request, "apply", lambda cluster: cluster.apply(body.text, prune=body.prune, allow=body.allow, expect=expect)
+        request,
+        "apply",
+        lambda cluster: cluster.apply(
+            body.text, prune=body.prune, allow=body.allow, expect=expect, accept_risks=body.accept_risks
+        ),
     )
 
 
@@ -44,7 +48,11 @@ async def apply_edit(request: web.Request) -> web.Response:
     body = await read_body(request, request_bodies.EditRequest)
     expect = _read_expected_plan(request, body.expect)
     return await make_change(
-        request, "edit", lambda cluster: cluster.edit(body.text, body.revision, allow=body.allow, expect=expect)
+        request,
+        "edit",
+        lambda cluster: cluster.edit(
+            body.text, body.revision, allow=body.allow, expect=expect, accept_risks=body.accept_risks
+        ),
     )
 
 
@@ -67,7 +75,9 @@ async def apply_action(request: web.Request) -> web.Response:
     return await make_change(
         request,
         " ".join(words).strip(),
-        lambda cluster: cluster.run_action(*words, expect=expect, wait=body.wait, confirm=body.confirm),
+        lambda cluster: cluster.run_action(
+            *words, expect=expect, wait=body.wait, confirm=body.confirm, accept_risks=body.accept_risks
+        ),
     )
 
 

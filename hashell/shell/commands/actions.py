@@ -32,16 +32,11 @@ def run(verb: str, session: Session, words: list[str]) -> None:
 
 
 def force_promotion(session: Session, words: list[str]) -> None:
-    """Promote an outdated replica, and wait for that, because its agent can still refuse.
-
-    Unlike other overrides of a record, this needs -y in a script.
-    """
+    """Promote an outdated replica, and wait for that, because its agent can still refuse."""
     from hashell.operations.wait import take_baseline, wait_for_goals
 
     action = Action("force-promote", words[0], words[1])
     risks = Runner(session, action).find_risks()
-    if risks and not session.terminal:
-        session.confirm(f"Promote {action.subject} on {action.argument}, and lose the writes that it lacks")
     baseline = take_baseline(session)
     runner = run_actions(session, action)
     if risks:
@@ -126,22 +121,14 @@ def _ask_about_members(session: Session, action: Action) -> Action:
     return replace(action, override=not against or session.ask(question))
 
 
-def apply_edit(
-    session: Session, edit: Edit, *, outage: bool = False, in_scripts: bool = True, check: Check | None = None
-) -> Cib:
+def apply_edit(session: Session, edit: Edit, *, outage: bool = False, check: Check | None = None) -> Cib:
     """Confirm the risks of a CIB edit, commit it, and return the new CIB. Raises HashellError."""
-    confirm_edit(session, edit, outage=outage, in_scripts=in_scripts, check=check)
+    confirm_edit(session, edit, outage=outage, check=check)
     return commit_edit(session, edit)
 
 
 def confirm_edit(
-    session: Session,
-    edit: Edit,
-    *,
-    outage: bool = False,
-    in_scripts: bool = True,
-    transient: bool = False,
-    check: Check | None = None,
+    session: Session, edit: Edit, *, outage: bool = False, transient: bool = False, check: Check | None = None
 ) -> None:
     """Confirm the risks of a CIB edit. With `outage`, it is also a risk that a resource is left without a node.
 
@@ -162,4 +149,4 @@ def confirm_edit(
         risks = find_risks(before, after, session.cluster().source, outage=outage)
         if transient:
             risks += map(Risk.of_data_loss, check_overrides(before, after, transient=True))
-        session.confirm_risks(risks, in_scripts=in_scripts)
+        session.confirm_risks(risks, in_scripts=True)

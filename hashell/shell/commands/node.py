@@ -308,7 +308,7 @@ def status_attr(session: Session, words: list[str]) -> None:
             def edit(cib: Cib) -> None:
                 edit_nodes.set_transient(cib.root, name, attribute, value)
 
-            confirm_edit(session, edit, in_scripts=attribute == "maintenance", transient=True)
+            confirm_edit(session, edit, transient=True)
         session.run(session.cluster().set_attribute(name, attribute, value))
     else:
         raise usage_error("node", "status-attr NODE set NAME VALUE | show NAME | delete NAME", given=len(words))

@@ -20,6 +20,7 @@ from hashell.client.transition_progress import follow_transition
 from hashell.client.undo.change import Change, effective_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.hazards import Hazard
 from hashell.operations.actions import Action, edit_copy, rollback_edit
 from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
@@ -46,7 +47,7 @@ class _MonitorContext(Context):
     """The connection and the messages of one action, which runs in a thread of its own."""
 
     def __init__(self, source: Source, on_operations: ProgressCallback) -> None:
-        self.connection = Connection(place=lambda: source)
+        super().__init__(Connection(place=lambda: source), accepted=Hazard)
         self.on_operations = on_operations
         self.messages: list[Diagnostic] = []
 

@@ -78,7 +78,7 @@ class Notes(Context):
     """
 
     def __init__(self, connection: Connection) -> None:
-        self.connection = connection
+        super().__init__(connection)
         self.lines: list[str] = []
 
     def tell(self, *diagnostics: Diagnostic) -> None:
@@ -342,7 +342,7 @@ class Draft:
         self._connection.end()  # everything done over one connection is rolled back as a single change
         self._connection.purpose = DRAFT_COMMIT_COMMAND
         self.notes.taken()
-        self.notes.announced.clear()
+        self.notes.forget_risks()
         began = time.time()
         try:
             commit_workspace(self.notes, self._space, force=force, shown=shown)

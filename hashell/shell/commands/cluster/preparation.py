@@ -172,7 +172,7 @@ def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, st
         try:
             space = session.workspace
             space.apply(space.parser.parse_text(job.text, f"({job.name})").check(), Mode.CREATE)
-            commit_workspace(session, space, may_ask=False, last=True)
+            commit_workspace(session, space, last=True)
         finally:
             session.drop_workspace()
     return job

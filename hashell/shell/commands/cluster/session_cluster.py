@@ -66,7 +66,7 @@ class SessionCluster:
         space = self._session.workspace
         space.apply(space.parser.parse_text(statements, self._session.command).check(), Mode.UPDATE)
         # The setup code has validated its statements, and reports missing packages itself.
-        commit_workspace(self._session, space, force=True, may_ask=False, last=True, known=space.findings()[1])
+        commit_workspace(self._session, space, force=True, last=True, known=space.findings()[1])
         self._session.drop_workspace()
 
     def reload_ring(self) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
@@ -274,7 +274,8 @@ def commit(session: Session, words: Arguments) -> None:
         return
     _expect_loaded(session)
     force = "force" in words
-    commit_workspace(session, space, force=force, may_ask=not force, replace="replace" in words)
+    with session.agreeing() if force else nullcontext():
+        commit_workspace(session, space, force=force, replace="replace" in words)
 
 
 def _expect_loaded(session: Session) -> None:

@@ -241,12 +241,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
             return
         session.output.print_value(pair.get("value", ""))
     elif verb == "delete" and len(words) == 3:
-        # Scripts rely on deleting a parameter without confirmation.
-        apply_edit(
-            session,
-            lambda c: nvpairs.delete_parameter(c, name, attribute, tag=tag),
-            in_scripts=tag != "instance_attributes",
-        )
+        apply_edit(session, lambda c: nvpairs.delete_parameter(c, name, attribute, tag=tag))
         session.out(f"Deleted '{name}' option: name={attribute}")
     else:
         raise usage_error("resource", f"{label} RESOURCE set NAME VALUE | show NAME | delete NAME", given=len(words))

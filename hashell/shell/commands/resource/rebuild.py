@@ -20,6 +20,7 @@ from hashell.deploy.paf.instance import AGENT, Instance, find_instances
 from hashell.deploy.paf.rebuild import Rebuild
 from hashell.deploy.polling import attempts
 from hashell.grammar.editable_cib import Cib
+from hashell.model.hazards import Hazard
 from hashell.model.paf_holds import is_held
 from hashell.model.replica_list import PREFIX, read_lists, split_nodes
 from hashell.model.values.ids import base_name
@@ -74,7 +75,8 @@ def _review_hold(session: Session, instance: Instance, node: str) -> bool:
         release_beside_primary(session.tell, instance)
     # A quorum is reported before the CIBs are merged, and this node's own may be outdated.
     elif _is_to_be_promoted(session.cib(), instance, node) and session.connection.run(session.cluster().wait_idle(30)):
-        commit_edit(session, partial(_claim_promotion, instance=instance, node=node))
+        with session.accepting([Hazard.OUTDATED_REPLICA]):  # it only removes other nodes from the list
+            commit_edit(session, partial(_claim_promotion, instance=instance, node=node))
         cib = session.cib()
         if _is_to_be_promoted(cib, instance, node) and read_lists(cib.root)[instance.id] == node:
             release_for_promotion(session.tell, instance)

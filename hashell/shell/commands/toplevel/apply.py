@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import asdict, replace
 
 from hashell import api
@@ -18,7 +18,6 @@ from hashell.model.values.misreadings import check_timeout
 from hashell.operations.apply import check_disruption_names
 from hashell.operations.caller import Caller
 from hashell.operations.errors import with_exit_code
-from hashell.operations.harm import Harm, Risk
 from hashell.operations.plans import authorize
 from hashell.shell.command_options import Arguments
 from hashell.shell.script_files import refuse_script
@@ -72,21 +71,23 @@ def _run(session: Session, words: Arguments) -> api.Result:
     def report(message: str) -> None:
         session.output.tell(Note(message=message), stderr=True)
 
-    def confirm_data_loss(risks: Sequence[Risk]) -> None:
-        if session.is_typed and session.options.form == "text" and not (session.has_agreed or force or expect):
-            session.confirm_risks(risk for risk in risks if risk.harm is Harm.DATA_LOSS)
-
-    place = session.connection.place()
+    is_check = words.has("--check")
+    asks = session.may_ask_about_hazards and session.options.form == "text" and not (force or is_check)
     caller = Caller(
-        session.environ(), place, on_note=report, on_progress=session.show_progress, on_risks=confirm_data_loss
+        session.environ(),
+        session.connection.place(),
+        on_note=report,
+        on_progress=session.show_progress,
+        on_risks=session.confirm_risks if asks else None,
+        accepting_argument=session.accepting_argument,
     )
-    with api.Cluster(caller) as cluster:
-        if not words.has("--check"):
+    with api.Cluster(caller) as cluster, caller.accepting(session.accepted):
+        if not is_check:
             return cluster.apply(
                 files, prune=prune, secrets=secrets, force=force, allow=allow, expect=expect, wait=wait
             )
         plan = cluster.plan(files, prune=prune, secrets=secrets, force=force)
-    authorize(plan, allow if words.has("--allow") else api.DISRUPTIONS, expect, accept_risks=True)
+        authorize(caller, plan, allow if words.has("--allow") else api.DISRUPTIONS, expect, is_reviewed=True)
     return _describe_plan(plan, changed=plan.changed)
 
 

@@ -114,7 +114,9 @@ def _main(arguments: list[str]) -> int:
 
         if code := enter_sandbox(arguments[1:]):
             return code
-        arguments = ["-y", *arguments[1:]]
+        from hashell.model.hazards import Hazard
+
+        arguments = ["-y", f"--accept-risk={','.join(Hazard)}", *arguments[1:]]  # the preview reports them itself
     if is_from_monitor := arguments[:1] == ["_await"]:
         arguments = ["-w", *arguments[1:]]
     if arguments[:1] == ["crm"]:  # a command pasted from crmsh documentation

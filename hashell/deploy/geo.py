@@ -161,6 +161,7 @@ def plan_site(running: LocalCluster, hosts: Sequence[Host], booth: Booth, addres
         "meta failure-timeout=60s\n"
         "group g-booth booth-ip booth-site meta target-role=Stopped\n"
     )
+    running.review(statements)
     return Plan(
         hosts,
         [

@@ -26,8 +26,11 @@ class LocalCluster(Protocol):
     def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
         """Call an async function with a connection to the local cluster, and return its result."""
 
+    def review(self, statements: str) -> None:
+        """Have the user confirm the effects and risks of `configure`. Call this before a procedure changes anything."""
+
     def configure(self, statements: str) -> None:
-        """Apply crm `configure` statements to the CIB."""
+        """Apply crm `configure` statements to the CIB, even if quorum has been lost since `review`."""
 
     def reload_ring(self) -> None:
         """Make the membership layer reload corosync.conf."""
@@ -43,6 +46,9 @@ class LocalCluster(Protocol):
 
     def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
         """Raise HashellError if the CIB shows that removing a node would leave resources running on it."""
+
+    def review_deletion(self, cib: etree._Element, node: str) -> None:
+        """Raise HashellError if deleting a node from this CIB has a risk that the user does not accept."""
 
     def is_idle(self) -> bool:
         """Return whether the cluster daemons are running but no resource is active."""

@@ -31,6 +31,8 @@ from hashell.grammar.edit.nodes import node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.values.scalars import is_true
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -342,6 +344,7 @@ def _check_resources_can_move(
         )
     for host in gone:
         running.check_leaves_nothing(witness.cib, host.name)
+        running.review_deletion(witness.cib, host.name)
 
 
 def _stop_step(host: Host, *, is_running: bool) -> Step:
@@ -372,8 +375,11 @@ def _start_again(host: Host) -> None:
 def _delete_node(manager: Host | None, name: str, progress: ProgressCallback) -> None:
     """Delete a stopped node and its node-specific configuration from the CIB and the daemons' caches."""
     deadline = time.monotonic() + _FORGET_SECONDS
+    command = f"-F node delete {shlex.quote(name)} --all"
     while manager is not None:
-        result = run_hashell_on(manager, f"-F node delete {shlex.quote(name)} --all")
+        result = run_hashell_on(manager, command)
+        if result.returncode == ExitCode.REFUSED:  # the user has accepted the loss of its records, and it has left
+            result = run_hashell_on(manager, f"{command} --accept-risk={Hazard.OUTDATED_REPLICA},{Hazard.NO_QUORUM}")
         if result.returncode == 0:
             _relay((result.stdout + result.stderr).decode("utf-8", "replace").splitlines(), progress)
             break

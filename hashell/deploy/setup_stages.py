@@ -91,6 +91,7 @@ def plan_admin_ip(running: LocalCluster, options: Options) -> Plan:
     links = own.links().values() if own is not None else []
     check_address_free(options.admin, {name: address for of_link in links for name, address in of_link.items()})
     statement = cluster_init.admin_ip_statement(options.admin)
+    running.review(statement)
     return Plan(
         [],
         [

@@ -101,6 +101,11 @@ def refuse_risks(risks: Iterable[Risk], argument: str) -> None:
         raise HashellError(*dict.fromkeys(errors))
 
 
+def find_named_hazards(sentences: Iterable[str]) -> set[Hazard]:
+    """Return the hazards that a prompt has shown, by means of `Risk.as_question`."""
+    return {hazard for sentence in sentences for hazard in Hazard if f"Risk {hazard}: " in sentence}
+
+
 def parse_hazards(values: Iterable[str]) -> frozenset[Hazard]:
     """Return the hazards that a user has named, also in lists with commas. Raises HashellError for any other name."""
     names = [name.strip() for value in values for name in str(value).split(",")]

@@ -218,7 +218,7 @@ def find_maintenance_risks(before: _Element, after: _Element) -> Iterator[Risk]:
     Stopping a remote node's connection resource counts as such a change, because it ends that node's maintenance.
     """
     if harm := describe_disconnect_risk(before, after):
-        yield Risk(Harm.DUPLICATE, harm, hazard=Hazard.DOUBLE_START)
+        yield Risk(Harm.DUPLICATE, harm, "end the remote node's maintenance first, with `node ready NODE`", hazard=Hazard.DOUBLE_START)
     is_quorate = before.get("have-quorum") != "0"
     states = before.iterfind("status/node_state")
     is_whole = is_quorate and all(is_member(state) and state.get("crmd") != "0" for state in states)

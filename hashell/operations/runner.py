@@ -135,6 +135,8 @@ class Runner:
                 commit_edit(context, self.edit, must_stop=must_stop, seconds=seconds, takes_back=reverted)
         elif self.declaration.edit is not None:
             context.connection.check_stored()
+        if self.declaration.on_ticket:
+            context.connection.approve_change()
         if request is not None:
             for action in self.actions:
                 context.connection.result_of(request(context.cluster(), action))

@@ -39,6 +39,7 @@ class Option(NamedTuple):
 
 YES = Option("-y --yes", "answer yes to all prompts")
 CONFIRM = YES._replace(spellings="-y --yes -F --force")
+ALL = Option("--all", "apply the command to all cluster nodes")
 ACCEPT_RISK = Option("--accept-risk", "make a change although it has this risk, which its refusal names", "NAME")
 FORM = Option("--output-as", "the output format: text, json or xml", "F", words=("text", "json", "xml"))
 

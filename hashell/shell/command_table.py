@@ -14,7 +14,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from hashell.lightclass import dataclass, field
-from hashell.shell.command_options import CONFIRM, FORM, Arguments, Option, OptionError, parse_arguments
+from hashell.shell.command_options import ALL, CONFIRM, FORM, Arguments, Option, OptionError, parse_arguments
 from hashell.shell.programs import PROGRAMS
 
 if TYPE_CHECKING:
@@ -106,6 +106,7 @@ class Command:
         try:
             given = parse_arguments(self.all_options(), words, strict=self.strict)
             self._split_assignment(given)
+            self._refuse_nodes_beside_all(given)
         except OptionError as error:
             raise HashellError(wrong.copy_with(problem=str(error))) from None
         self._set_surplus_aside(given)
@@ -125,6 +126,16 @@ class Command:
                     raise OptionError("NAME=VALUE must be the last argument; quote a value that has blanks")
                 given[index:] = pair.groups()
                 return
+
+    def _refuse_nodes_beside_all(self, given: Arguments) -> None:
+        """Raise OptionError if both --all and nodes are given, because either could be the mistake."""
+        if ALL not in self.options or not given.has(ALL.name):
+            return
+        lifetimes = ("reboot", "forever") if self.name == "standby" else ()
+        # The optional number of --embedded takes a node's name that follows it.
+        counts = [word for word in given.values("--embedded") if word and not word.isdecimal()]
+        if nodes := [word for word in (*given, *counts) if word not in lifetimes]:
+            raise OptionError(f"--all selects every node; give either --all or {' '.join(nodes)}")
 
     def _set_surplus_aside(self, given: Arguments) -> None:
         """Move the words that the command ignores to `given.ignored`."""

@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from hashell.model.hazards import Hazard
     from hashell.operations.goals import Goal
     from hashell.operations.harm import Risk
-    from hashell.shell.command_options import Arguments
     from hashell.status.history.history_files import Records
     from hashell.status.simulation.trial_status import TrialStatus
 
@@ -220,14 +219,6 @@ class Session(Context):
         """Warn that the running command ignores these arguments, if there are any."""
         if words:
             self.warn_once(Warned(message=f"ignoring {', '.join(map(repr, words))}", hint=hint))
-
-    def drop_nodes_beside_all(self, words: Arguments) -> None:
-        """Remove the node names if --all is given too. Raises HashellError if a user at a terminal declines."""
-        if words and words.has("--all"):
-            self.warn_of_ignored(words, "--all selects every node")
-            if self.is_typed:
-                self.confirm("Apply the command to all nodes")
-            words.clear()
 
     def record_definition(self, statement: Statement) -> None:
         """Remember where a file defines an object, so that a later commit can report errors at that line."""

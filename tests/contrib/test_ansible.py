@@ -25,17 +25,22 @@ def test_check_mode_diff_refusal_and_idempotence(hashell: Hashell, cib_file: Pat
     new = WEB.replace("fake=1", "fake=2")
     Path("new site.crm").write_text(new)
     allowed = {"content": new, "allow": ["restart"]}
+    disk = {"content": "primitive disk Filesystem params device=/dev/sdb directory=/srv fstype=ext4", "force": True}
     outcomes = [
         "check.changed and not check.committed",
         "refused.failed and refused.code == 11 and not refused.changed",
         "first.changed and first.committed",
         "not second.changed",
+        "risky.failed and 'accept_risks: [unfenced-data]' in risky.msg and not risky.changed",
+        "accepted.committed",
     ]
     tasks = [
         {"hashell_apply": allowed, "check_mode": True, "register": "check"},
         {"hashell_apply": {"content": new}, "ignore_errors": True, "register": "refused"},
         {"hashell_apply": {**allowed, "expect": "{{ check.plan_id }}", "wait": 60}, "register": "first"},
         {"hashell_apply": {"paths": ["new site.crm"], "prune": True}, "register": "second"},
+        {"hashell_apply": disk, "ignore_errors": True, "register": "risky"},
+        {"hashell_apply": {**disk, "accept_risks": ["unfenced-data"]}, "register": "accepted"},
         {"assert": {"that": outcomes}},
     ]
     Path("play.yml").write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}], indent=1))

@@ -55,7 +55,13 @@ class Told(list[str]):
 
 RUNNING = cast(
     LocalCluster,
-    SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing, ask=lambda _: empty_cib()),
+    SimpleNamespace(
+        is_idle=lambda: False,
+        check_leaves_nothing=check_leaves_nothing,
+        ask=lambda _: empty_cib(),
+        review=lambda _: None,
+        review_deletion=lambda *_: None,
+    ),
 )
 
 

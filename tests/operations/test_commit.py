@@ -19,11 +19,12 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.data_records import RecordReader, find_holders
 from hashell.model.diagnostics import HashellError
 from hashell.model.drbd_constraint import find_constraint
+from hashell.model.exit_codes import ExitCode
 from hashell.operations.caller import Caller
 from hashell.operations.commit import Commit
 from hashell.operations.harm import Harm
 from hashell.operations.risks import find_commit_risks
-from hashell.shell.session import Options, Session
+from hashell.shell.session import Session
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.draft.draft import Draft
@@ -32,6 +33,7 @@ from tests.support.hashellcommand import CIB, Hashell
 
 Edit = Callable[[Cib], object]
 CLONE = "clone dbs db meta promotable=true"
+OVERRIDE = "--accept-risk=outdated-replica"
 FENCING = "primitive power stonith:fence_embedded\nproperty stonith-enabled=true\n"
 BAN = "drbd-fence-by-handler-r0-dbs"
 
@@ -125,7 +127,7 @@ class Site:
         self.hashell, self.path = hashell, path
 
     def run(self, *words: str, stdin: str = "") -> str:
-        result = self.hashell("-F", *words, stdin=stdin)
+        result = self.hashell("-F", "--accept-risk=unfenced-data", *words, stdin=stdin)  # the CIB has no fencing
         assert result.code == 0, result.out + result.err
         return result.out + result.err
 
@@ -261,14 +263,14 @@ def test_rollback_keeps_the_records(site: Site) -> None:
 
 def test_rolling_back_the_renaming_of_a_ban_leaves_it_in_force(site: Site) -> None:
     site.prepare(AGENTS["drbd"])
-    site.run("configure", "rename", BAN, "mine")
+    site.run(OVERRIDE, "configure", "rename", BAN, "mine")
     site.run("configure", "rollback")
     assert find_holders(site.cib(), "db") == ["node2"]
 
 
 async def test_monitor_refuses_to_undo_a_change_of_only_a_record(site: Site) -> None:
     site.prepare(AGENTS["paf"])
-    site.run("node", "attribute", "node1", "set", "master-db", "5")
+    site.run(OVERRIDE, "node", "attribute", "node1", "set", "master-db", "5")
     executor = ClusterChangeExecutor(FileSource(site.path))
     with pytest.raises(HashellError) as refusal:
         await executor.roll_back(executor.last(site.cib()))
@@ -311,29 +313,15 @@ def test_settings_of_administrators_are_not_records(site: Site) -> None:
         ("redis", "configure property redis_replication: db_REPL_INFO=node1"),
     ],
 )
-def test_explicit_override_succeeds_in_a_script_with_a_warning(site: Site, name: str, command: str) -> None:
+def test_explicit_override_in_a_script_must_be_accepted(site: Site, name: str, command: str) -> None:
     site.prepare(AGENTS[name])
     site.load(FENCING)
     before = site.cib()
-    printed = site.run("--output-as=json", *command.split(" "))
+    records = site.records()
+    assert site.hashell("-F", *command.split(" ")).code == ExitCode.REFUSED and site.records() == records
+    printed = site.run(OVERRIDE, "--output-as=json", *command.split(" "))
     assert printed.count("record-overridden") == 1 and all(node in printed for node in AGENTS[name].holders)
     assert [risk.harm for risk in find_commit_risks(before, site.cib(), None)] == [Harm.DATA_LOSS]
-
-
-@pytest.mark.parametrize(
-    ("is_typed", "options", "is_asked"),
-    [(True, Options(), True), (True, Options(yes=True), False), (False, Options(), False)],
-)
-def test_only_a_typed_command_asks_about_data_loss(
-    site: Site, is_typed: bool, options: Options, is_asked: bool
-) -> None:
-    site.prepare(AGENTS["drbd"])
-    after, session, asked = Cib(site.cib()), Session(options), []
-    ban(None)(after)
-    session.terminal, session.one_line, session.confirm = True, is_typed, asked.append
-    for _ in range(2):
-        session.confirm_risks(find_commit_risks(site.cib(), after.root, None), in_scripts=True)
-    assert len(asked) == is_asked
 
 
 MOVE, PREFER = "resource move dbs node2 --keep", "configure location l dbs role=Promoted inf: node2"
@@ -355,7 +343,7 @@ def test_promotion_of_an_outdated_replica_is_an_override(site: Site, command: st
     let_run(site.path, db="node1 node2 node3")
     site.path.write_bytes(etree.tostring(cib_after_transition(site.cib())))
     before = site.cib()
-    site.run(*command.split())
+    site.run(OVERRIDE, *command.split())
     assert [risk.harm for risk in find_commit_risks(before, site.cib(), None)] == [Harm.DATA_LOSS] * is_outdated
 
 
@@ -376,7 +364,7 @@ DISK = "primitive disk ocf:heartbeat:Filesystem params device=/dev/sdb directory
 
 @pytest.mark.parametrize("command", [("configure", "load", "update"), ("apply",), ("--dry-run", "-f")])
 @pytest.mark.parametrize(
-    ("first", "second", "is_announced"),
+    ("first", "second", "is_refused"),
     [
         ("property stonith-enabled=false", DISK, True),
         ("property stonith-enabled=false", f"primitive db {DRBD}\n{CLONE}", True),
@@ -388,12 +376,14 @@ DISK = "primitive disk ocf:heartbeat:Filesystem params device=/dev/sdb directory
         ("property stonith-enabled=false", DISK.replace("ext4", "nfs"), False),
     ],
 )
-def test_data_without_fencing_is_announced_whichever_half_comes_last(
-    site: Site, command: tuple[str, ...], first: str, second: str, is_announced: bool
+def test_data_without_fencing_is_refused_whichever_half_comes_last(
+    site: Site, command: tuple[str, ...], first: str, second: str, is_refused: bool
 ) -> None:
     site.load(first)
     Path("second.crm").write_text(second)
-    assert ("unfenced-data" in site.run("--output-as=json", *command, "second.crm")) == is_announced
+    result = site.hashell("-F", *command, "second.crm")
+    assert result.code == (ExitCode.REFUSED if is_refused else ExitCode.OK)
+    assert ("unfenced-data" in result.err) == is_refused
 
 
 def test_verify_names_data_without_fencing(site: Site) -> None:

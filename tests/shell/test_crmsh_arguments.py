@@ -9,9 +9,6 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.client.diagnostics import Note
-from hashell.model.diagnostics import HashellError
-from hashell.shell.session import Session
 from tests.support.hashellcommand import Hashell, parse_words
 
 DUMMY = "ocf:pacemaker:Dummy op monitor interval=10s"
@@ -156,26 +153,20 @@ def test_options_are_listed_by_prefix(hashell: Hashell) -> None:
     assert listed == ["color.style", "color.scheme"]
 
 
-def test_node_beside_all_is_reported_as_ignored(hashell: Hashell) -> None:
-    assert "'node1'" in hashell("node", "standby", "--all", "node1").err
-
-
 def test_reboot_before_the_node_does_not_make_standby_permanent(hashell: Hashell) -> None:
     hashell("node", "standby", "reboot", "node1")
     assert "standby" not in hashell("configure", "show").out
 
 
-@pytest.mark.parametrize("command", ["node standby", "cluster stop", "cluster restart"])
-def test_node_beside_all_needs_confirmation_at_a_terminal(
-    hashell: Hashell, monkeypatch: pytest.MonkeyPatch, command: str
-) -> None:
-    questions = []
-
-    def decline(_session: Session, question: str) -> None:
-        questions.append(question)
-        raise HashellError(Note(message="nothing was done"))
-
-    monkeypatch.setattr(Session, "is_typed", True)
-    monkeypatch.setattr(Session, "confirm", decline)
-    assert hashell(*command.split(), "--all", "node1").code == 1
-    assert len(questions) == 1 and "all nodes" in questions[0]
+@pytest.mark.parametrize(
+    "command",
+    [
+        *(f"node {verb} --all node1" for verb in ("standby", "online", "maintenance", "ready")),
+        *(f"cluster {verb} node1 --all" for verb in ("start", "stop", "restart", "enable", "disable")),
+        "cluster stop --all --embedded node1",
+    ],
+)
+def test_node_beside_all_is_a_usage_error(hashell: Hashell, cib_file: Path, command: str) -> None:
+    before = cib_file.read_bytes()
+    assert hashell("-F", *command.split()).code == 64 and cib_file.read_bytes() == before
+    assert hashell("check", "-", stdin=command).code == 65

@@ -39,9 +39,9 @@ def cib(hashell: Hashell, cib_file: Path) -> etree._Element:
 def questions(cib: etree._Element, edit: Callable[[Cib], object]) -> list[str]:
     asked: list[str] = []
     session = Session()
-    session.confirm = asked.append
+    session.confirm, session.terminal, session.one_line = asked.append, True, True
     session.confirm_risks(find_risks(cib, edit_copy(cib, edit), None), in_scripts=True)
-    return asked
+    return [question.removeprefix("Risk double-start: ") for question in asked]
 
 
 def lose_node2(cib: etree._Element) -> None:

@@ -45,7 +45,9 @@ class Shrinking:
         monkeypatch.setattr(conf_updates, "reload", self._reload)
 
     def remove(self) -> None:
-        cluster = cast(LocalCluster, SimpleNamespace(check_leaves_nothing=lambda *_: None))
+        cluster = cast(
+            LocalCluster, SimpleNamespace(check_leaves_nothing=lambda *_: None, review_deletion=lambda *_: None)
+        )
         plan = node_removal.plan(cluster, self.hosts[2:], self.hosts[:2])
         execute_plan(replace(plan, endings=()), lambda _: None)
 

@@ -13,7 +13,7 @@ module: hashell_apply
 short_description: Make a hashell or Pacemaker cluster match configuration files
 description:
   - Runs C(hashell apply). Run it on one node of each cluster.
-  - Supports check mode and diff mode. Check mode fails where a real run would exceed O(allow).
+  - Supports check mode and diff mode. Check mode fails where a real run would exceed O(allow) or O(accept_risks).
 options:
   content:
     description: Statements in the crm language. They are not logged.
@@ -32,6 +32,11 @@ options:
     elements: str
     choices: [restart, move, stop, demote, fence]
     default: []
+  accept_risks:
+    description: The names of the risks that the change may have. A change with any other is refused.
+    type: list
+    elements: str
+    default: []
   expect:
     description: Refuse any plan but the one with this id.
     type: str
@@ -43,7 +48,7 @@ options:
     type: int
     default: 0
   force:
-    description: Accept validation errors and risks, but no further disruptions.
+    description: Accept validation errors and warnings that require a review, but no named risk and no disruption.
     type: bool
     default: false
   executable:
@@ -80,6 +85,7 @@ ARGUMENTS = {
         "default": [],
         "choices": ["restart", "move", "stop", "demote", "fence"],
     },
+    "accept_risks": {"type": "list", "elements": "str", "default": []},
     "expect": {"type": "str"},
     "secrets": {"type": "path", "no_log": False},
     "wait": {"type": "int", "default": 0},
@@ -94,6 +100,7 @@ def build_command(module: AnsibleModule) -> "list[str]":
     params = module.params
     command = [params["executable"] or module.get_bin_path("hashell", required=True), "--output-as=json", "apply"]
     command += [f"--allow={','.join(params['allow'])}"]
+    command += [f"--accept-risk={name}" for name in params["accept_risks"]]
     command += [f"--{name}" for name in ("prune", "force") if params[name]]
     command += [f"--{name}={params[name]}" for name in ("expect", "secrets") if params[name] is not None]
     if params["wait"]:
@@ -118,12 +125,18 @@ def build_diff(result: dict) -> "list[dict[str, str]]":
     return diffs
 
 
+def adapt_remedy(message: dict) -> str:
+    """Return a message's remedy, with this module's parameter in place of the option that accepts a risk."""
+    risk = message.get("risk")
+    return message["remedy"].replace(f"--accept-risk {risk}", f"accept_risks: [{risk}]")
+
+
 def format_messages(result: dict, severity: str) -> "list[str]":
     """Return the messages of one severity, each with its location and remedy."""
     return [
         (f"{each['file']}:{each['line']}: " if each["line"] else "")
         + each["text"]
-        + (f" ({each['remedy']})" if each["remedy"] else "")
+        + (f" ({adapt_remedy(each)})" if each["remedy"] else "")
         for each in result["diagnostics"]
         if each["severity"] == severity
     ]

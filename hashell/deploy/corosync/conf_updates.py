@@ -154,12 +154,10 @@ def plan_live_change(
 def plan_name(progress: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], own: Host, name: str) -> Plan:
     """Return the plan that renames the cluster in corosync.conf and the CIB. Raises HashellError."""
     check_name(name)
+    statement = f"property cluster-name={name}\n"
+    running.review(statement)  # rules can depend on #cluster-name, and on #site-name, which defaults to it
     endings = [
-        Step(
-            f"set the property cluster-name={name}",
-            lambda _: running.configure(f"property cluster-name={name}\n"),
-            idempotent=True,
-        ),
+        Step(f"set the property cluster-name={name}", lambda _: running.configure(statement), idempotent=True),
         _reload(running),
         note_step(f"the cluster is named {name}; the membership layer uses the new name after its next start"),
     ]

@@ -195,6 +195,7 @@ def plan(running: LocalCluster, adding: RemoteCandidate) -> Plan:
         )
     if not adding.known:
         statement = connection_resource.statement(name, adding.address, adding.port)
+        running.review(statement)
         steps.append(
             Step(
                 f"define the resource {name} (ocf:pacemaker:remote), which connects the cluster to it",

@@ -72,6 +72,7 @@ def _apply_setup(progress: ProgressCallback, running: LocalCluster, hosts: Seque
 
     On failure, restores the previous state and raises HashellError.
     """
+    running.review("")  # a new fence device stops nothing, but the change needs quorum
     before = {host.name: host_operations.read_config(host) for host in hosts}
     saved = {path: host_operations.save(hosts[0], path) for path in setup.fresh}
     race = _fence_race_delay(hosts)

@@ -10,7 +10,7 @@ from hashell.shell.command_definitions.cluster_help import (
     MIGRATE_HELP,
     UPGRADE_HELP,
 )
-from hashell.shell.command_options import Option
+from hashell.shell.command_options import ALL, Option
 from hashell.shell.command_table import Argument, Command, Level
 
 _WORDS = Argument("ARGUMENT", "cluster", optional=True, repeat=True)
@@ -61,10 +61,10 @@ def _setup_commands() -> tuple[Command, ...]:
         Command("enable", "cluster.lifecycle:enable", "start the cluster services at boot", (nodes,),
                 "enable [--all|NODE…]\n\nThe default is the local node. Requires systemd. Enables Pacemaker and "
                 "Corosync\non a node that is running Pacemaker, and hashelld on any other.",
-                example="enable --all", needs="machine", crmsh="same", options=(options.ALL,), changes_hosts=True),
+                example="enable --all", needs="machine", crmsh="same", options=(ALL,), changes_hosts=True),
         Command("disable", "cluster.lifecycle:disable", "do not start the cluster services at boot", (nodes,),
                 "disable [--all|NODE…]", example="disable --all", needs="machine", crmsh="same",
-                options=(options.ALL,), changes_hosts=True),
+                options=(ALL,), changes_hosts=True),
         Command("geo_init", "cluster.geo:geo_init", "set up the first site of a geo cluster", (),
                 "geo_init -s \"NAME=IP NAME=IP…\" [-t \"TICKET…\"] [-a ARBITRATOR]\n\nWrites the configuration of "
                 "the booth ticket manager, and defines its resources as the group\ng-booth.", ("geo-init",),
@@ -217,7 +217,7 @@ def cluster_level() -> Level:
                 "stopped nodes, unless this host is itself\na cluster node.",
                 example="start --embedded 3", needs="embedded",
                 crmsh="better: `--embedded` starts a test cluster on this host",
-                options=(options.ALL, options.EMBEDDED, options.REMOTES), strict=True, changes_hosts=True),
+                options=(ALL, options.EMBEDDED, options.REMOTES), strict=True, changes_hosts=True),
         Command("stop", "cluster.lifecycle:stop", "stop the cluster services", (_WORDS,),
                 "stop [-y] [--all|NODE…]\n\nThe default is the embedded cluster if one is running, otherwise the "
                 "local node. Other hosts are\nstopped over SSH. Resources are moved or stopped first. Asks for "
@@ -226,12 +226,12 @@ def cluster_level() -> Level:
                 "\nothers anyway.",
                 example="stop node2",
                 needs="cluster", confirmed=True, crmsh="better: asks before causing an outage",
-                options=(options.ALL, options.RUNNING_EMBEDDED), strict=True, changes_hosts=True),
+                options=(ALL, options.RUNNING_EMBEDDED), strict=True, changes_hosts=True),
         Command("restart", "cluster.lifecycle:restart", "restart the cluster services", (_WORDS,),
                 "restart [-y] [--all|NODE…]\n\nChecks the nodes and asks for confirmation as `stop` does.",
                 example="restart node2",
                 needs="embedded", confirmed=True, crmsh="better: asks before causing an outage",
-                options=(options.ALL, options.RUNNING_EMBEDDED), strict=True, changes_hosts=True),
+                options=(ALL, options.RUNNING_EMBEDDED), strict=True, changes_hosts=True),
         Command("kill", "cluster.lifecycle:kill", "simulate a power failure of a node of the embedded test cluster",
                 (Argument("NODE", "nodes"),),
                 "kill NODE\n\nKills all of the node's processes at once. The other nodes then fence it.",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from hashell.shell.command_options import YES, Option
 
-ALL = Option("--all", "apply the command to all cluster nodes")
 CHECKSUM = Option("--checksum", "print the file's checksum on each node instead of the differences")
 EMBEDDED = Option("--embedded", "start a test cluster of N nodes on this host, without root", "N", implied="")
 RUNNING_EMBEDDED = EMBEDDED._replace(about="act on the embedded test cluster")

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.shell.command_definitions.cluster_options import ALL
-from hashell.shell.command_options import Option
+from hashell.shell.command_options import ALL, Option
 from hashell.shell.command_table import Argument, Command, Level
 
 _NODE = Argument("NODE", "nodes", optional=True)

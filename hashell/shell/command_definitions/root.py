@@ -24,7 +24,7 @@ _APPLY = (
            "DIRECTORY", completer="files"),
     Option("-w --wait", "wait until the resources are in their configured state"),
     Option("--timeout", "wait at most this long for the resources, even for slow ones; implies --wait", "SECONDS"),
-    Option("-F --force", "apply despite validation errors and risks; disruptions still need --allow"),
+    Option("-F --force", "apply despite validation errors; disruptions still need --allow, and risks --accept-risk"),
 )  # fmt: skip
 _APPLY_HELP = """apply [OPTION…] FILE…
 

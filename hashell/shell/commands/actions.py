@@ -141,6 +141,8 @@ def confirm_edit(
     after = edit_copy(before, edit)
     if check:
         check(before, after)
+    if not transient:
+        session.connection.approve_change()
     if session.checks_risks:
         from hashell.authoring.record_keeping import check_overrides
         from hashell.operations.harm import Risk

@@ -31,7 +31,6 @@ from hashell.shell.session import Session
 
 def _target_nodes(session: Session, words: Arguments) -> list[str]:
     """Return the nodes that a command applies to, by default the local node."""
-    session.drop_nodes_beside_all(words)
     if words:
         return words
     cib = session.cib()

@@ -8,7 +8,7 @@ import json
 import os
 import shlex
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from pathlib import Path
 
 from lxml import etree
@@ -18,6 +18,7 @@ from hashell.client.sources import FileSource, Source
 from hashell.client.transition_progress import DEFAULT_SECONDS, Deadline
 from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
+from hashell.model.hazards import Hazard
 from hashell.model.secrets import has_secret_argument, redact_configuration
 from hashell.model.text.xml_format import parse
 from hashell.stack.launcher import python_command
@@ -67,12 +68,15 @@ async def classify_command(command: str) -> CommandTraits:
     return CommandTraits(**{**known, "arguments": tuple(known["arguments"])})
 
 
-async def run_command(source: Source, command: str, on_operations: Callable[[str], None] | None = None) -> str:
+async def run_command(
+    source: Source, command: str, on_operations: Callable[[str], None] | None = None, accepted: Collection[Hazard] = ()
+) -> str:
     """Run a command with -y and return its output. Raises HashellError with that output if it fails.
 
     With `on_operations`, the command also waits for its goals, and the callback receives the pending operations.
     """
-    words, environment = invocation(source, command, *(["_await"] if on_operations else []), "-y")
+    options = ["-y", *(f"--accept-risk={hazard}" for hazard in accepted)]
+    words, environment = invocation(source, command, *(["_await"] if on_operations else []), *options)
     return await _run_and_capture(words, environment, command, source, on_operations)
 
 

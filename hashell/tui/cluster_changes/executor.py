@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from concurrent.futures import Future
 
 from lxml.etree import _Element as Element
@@ -46,8 +46,10 @@ def _ignore_progress(_doing: str) -> None:
 class _MonitorContext(Context):
     """The connection and the messages of one action, which runs in a thread of its own."""
 
-    def __init__(self, source: Source, on_operations: ProgressCallback) -> None:
-        super().__init__(Connection(place=lambda: source), accepted=Hazard)
+    accepting_argument = "repeat the action, and confirm it once the prompt shows the risk {}"
+
+    def __init__(self, source: Source, on_operations: ProgressCallback, accepted: Collection[Hazard]) -> None:
+        super().__init__(Connection(place=lambda: source), accepted)
         self.on_operations = on_operations
         self.messages: list[Diagnostic] = []
 
@@ -69,7 +71,10 @@ class _MonitorContext(Context):
     def carry_out(self, action: Action, *, wait: bool) -> bool:
         """Run a confirmed action, and return whether it can be undone."""
         self.connection.purpose = f"monitor: {action}"
-        is_edited = Runner(self, action).run(None if wait else 0, until_idle=False)
+        runner = Runner(self, action)
+        if runner.move or runner.restart or (action.declaration.edit is None and not action.declaration.is_fencing):
+            self.require_accepted(runner.find_risks())  # the other edits are checked by their commit
+        is_edited = runner.run(None if wait else 0, until_idle=False)
         return is_edited and self.cluster().record.has_noted and not self.cluster().unrecorded
 
     def roll_back(self, change: Change) -> bool:
@@ -86,7 +91,11 @@ class _MonitorContext(Context):
 
 
 async def _run_in_thread(
-    source: Source, work: Callable[[_MonitorContext], bool], tell: ProgressCallback, running: set[_MonitorContext]
+    source: Source,
+    work: Callable[[_MonitorContext], bool],
+    tell: ProgressCallback,
+    running: set[_MonitorContext],
+    accepted: Collection[Hazard],
 ) -> bool:
     """Run a change with its own connection, and return its result. Cancelling it has the effect of Ctrl-C.
 
@@ -108,7 +117,7 @@ async def _run_in_thread(
         except Exception as error:  # noqa: BLE001  # raised again in the monitor's thread
             outcome.set_exception(error)
 
-    context = _MonitorContext(source, on_operations)
+    context = _MonitorContext(source, on_operations, accepted)
     running.add(context)
     threading.Thread(target=run, daemon=True).start()
     finished = asyncio.wrap_future(outcome)
@@ -126,13 +135,18 @@ async def _run_in_thread(
 
 
 class ClusterChangeExecutor:
-    """Applies changes to a live cluster or a CIB file. Methods raise HashellError if a change is refused."""
+    """Applies changes to a live cluster or a CIB file. Methods raise HashellError if a change is refused.
+
+    `accepted` has the hazards that the user has seen in the prompt.
+    """
 
     def __init__(self, source: Source) -> None:
         self._source = source
         self._running: set[_MonitorContext] = set()
 
-    async def carry_out(self, action: Action, tell: ProgressCallback = _ignore_progress) -> bool:
+    async def carry_out(
+        self, action: Action, tell: ProgressCallback = _ignore_progress, *, accepted: Collection[Hazard] = ()
+    ) -> bool:
         """Perform a user's request, such as a move or standby, and return whether it can be undone.
 
         Progress is reported to `tell` until the request has finished.
@@ -142,7 +156,7 @@ class ClusterChangeExecutor:
             action.verb == "fence" and isinstance(source, LiveSource) and action.subject == source.settings.name
         )
         is_reversible = await _run_in_thread(
-            source, lambda each: each.carry_out(action, wait=not fences_self), tell, self._running
+            source, lambda each: each.carry_out(action, wait=not fences_self), tell, self._running, accepted
         )
         if fences_self and isinstance(source, LiveSource) and (others := running_peers(source.settings)):
             async with connect(others[0]) as other:
@@ -177,13 +191,19 @@ class ClusterChangeExecutor:
         except OSError as error:
             raise HashellError(Refused(what=f"reading {record.path}", reason=str(error.strerror))) from None
 
-    async def roll_back(self, change: Change, tell: ProgressCallback = _ignore_progress) -> None:
+    async def roll_back(
+        self, change: Change, tell: ProgressCallback = _ignore_progress, *, accepted: Collection[Hazard] = ()
+    ) -> None:
         """Roll back a change, preserving later changes by others, and wait for its effect."""
-        await _run_in_thread(self._source, lambda context: context.roll_back(change), tell, self._running)
+        await _run_in_thread(self._source, lambda context: context.roll_back(change), tell, self._running, accepted)
 
-    async def run(self, command: str, tell: ProgressCallback | None = None) -> str:
+    async def run(
+        self, command: str, tell: ProgressCallback | None = None, *, accepted: Collection[Hazard] = ()
+    ) -> str:
         """Run a hashell command and return its output.
 
         If a progress callback is given, also wait for the command's goals, as the shell's option -w does.
         """
-        return await run_command(self._source, command, tell if isinstance(self._source, LiveSource) else None)
+        return await run_command(
+            self._source, command, tell if isinstance(self._source, LiveSource) else None, accepted
+        )

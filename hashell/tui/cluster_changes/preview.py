@@ -8,13 +8,14 @@ from copy import deepcopy
 from functools import partial
 from typing import TYPE_CHECKING
 
-from hashell.client.sources import Source
+from hashell.client.sources import LiveSource, Source
 from hashell.client.undo.change import Change
 from hashell.grammar.editable_cib import Cib
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, field
 from hashell.model.command_traits import CommandTraits
+from hashell.model.hazards import Hazard
 from hashell.operations.actions import Action, edit_copy, rollback_edit
-from hashell.operations.harm import Harm, Risk
+from hashell.operations.harm import NO_QUORUM, Harm, Risk, find_named_hazards
 from hashell.operations.node_loss import find_members, without_nodes
 from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
@@ -52,6 +53,9 @@ class PlannedChange:
     describe: Callable[[_Element, Silent, Source | None], list[str]]
     leaves: CibPrediction
     returns: bool
+    needs_quorum: bool = True  #: it writes to the CIB
+    #: The hazards that the latest preview has shown. The user's confirmation accepts these, and no other.
+    shown: set[Hazard] = field(default_factory=set)
 
 
 def planned_action(action: Action, ring: RingView | None = None) -> PlannedChange:
@@ -61,7 +65,8 @@ def planned_action(action: Action, ring: RingView | None = None) -> PlannedChang
     location constraint is temporary, and a restart leaves no change either.
     """
     returns = action.declaration.edit is not None and action.verb not in ("move", "restart")
-    return PlannedChange(partial(forecast, action, ring=ring), partial(action.predict, ring=ring), returns)
+    writes = action.declaration.edit is not None or action.declaration.on_ticket
+    return PlannedChange(partial(forecast, action, ring=ring), partial(action.predict, ring=ring), returns, writes)
 
 
 def planned_command(command: str, meant: CommandTraits, ring: RingView | None = None) -> PlannedChange:
@@ -71,7 +76,8 @@ def planned_command(command: str, meant: CommandTraits, ring: RingView | None = 
     """
     returns = meant.edits or meant.name == "resource ban"
     describe = partial(forecast_command, command, meant, ring=ring)
-    return PlannedChange(describe, partial(after_command, command, meant, ring=ring), returns)
+    writes = returns or meant.name in ("resource move", "resource restart", "site ticket")
+    return PlannedChange(describe, partial(after_command, command, meant, ring=ring), returns, writes)
 
 
 def planned_undo(change: Change) -> PlannedChange:
@@ -105,7 +111,8 @@ def forecast(
 
 def _with_risks(risks: Sequence[Risk], said: list[str]) -> list[str]:
     """Put the risks of a change before its other effects, which already include the stops."""
-    return list(dict.fromkeys([*(risk.message for risk in risks if risk.harm is not Harm.STOP), *said]))
+    notable = (risk for risk in risks if risk.harm is not Harm.STOP)
+    return list(dict.fromkeys([*(risk.as_question() if risk.hazard else risk.message for risk in notable), *said]))
 
 
 def _qualify_cleanup_effects(said: list[str]) -> list[str]:
@@ -127,6 +134,10 @@ async def preview_change(planned: PlannedChange, cib: _Element, source: Source |
     """Describe a change's effects, including any loss of the user's own connection. Raises HashellError."""
     said = await asyncio.to_thread(planned.describe, cib, await read_expired_leases(source, cib), source)
     cut = await predict_lockout(planned.leaves, cib, source)
+    if planned.needs_quorum and isinstance(source, LiveSource) and cib.get("have-quorum") == "0":
+        said = _with_risks([NO_QUORUM], said)
+    planned.shown.clear()
+    planned.shown.update(find_named_hazards(said))
     if cut is None:
         return said
     back = (

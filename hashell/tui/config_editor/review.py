@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import math
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import partial
 from typing import TypeVar
 
@@ -25,7 +25,9 @@ from hashell.client.diagnostics import UNREACHABLE_CODES, Conflict, NoAnswer, fa
 from hashell.client.sources import FileSource, LiveSource, Source
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
+from hashell.model.hazards import Hazard
 from hashell.operations.fencing import FencingWatch
+from hashell.operations.harm import NO_QUORUM, find_named_hazards
 from hashell.status.membership.lease_view import read_expired_leases
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.cluster_changes.lockout import Lockout, describe_lockout, fenced_local_node, ssh_server_address
@@ -98,6 +100,7 @@ class Review(ConfirmationMixin, Screen[None]):
         super().__init__()
         self._desk, self._view, self._styles = desk, view, styles
         self._findings: Sequence[Finding] = ()
+        self._hazards: list[str] = []  # the risks on screen that the user must confirm
         self._forecast: Forecast | None = None  # a commit is possible only once this is set
         self._known = desk.picture.config.root, known
         self._seen: etree._Element | None = None  # the draft last examined
@@ -180,6 +183,7 @@ class Review(ConfirmationMixin, Screen[None]):
             self._drawn_at = math.inf
         self._findings, self._shown = findings, seen
         alone = isinstance(self._usual, LiveSource) and before.get("have-quorum") == "0"
+        self._hazards = [NO_QUORUM.as_question()] * alone + [risk for risk in risks if find_named_hazards([risk])]
         place = self._place()
         cut = describe_lockout(known, before, place, ssh_server_address()) if isinstance(place, LiveSource) else ""
         text = review_text(
@@ -273,12 +277,14 @@ class Review(ConfirmationMixin, Screen[None]):
             return
         place = self._place()
         fenced = fenced_local_node(self._forecast, place) if isinstance(place, LiveSource) else ""
+        does, hazards = "Save" if self._file else "Commit", self._hazards
         if errors:
-            does = "Save" if self._file else "Commit"
-            question = Confirm(f"{does} despite errors?", errors[0].diagnostic.text())
+            question = Confirm(f"{does} despite errors?", "\n".join([errors[0].diagnostic.text(), *hazards]))
         elif fenced:
             effect = "Automatic rollback is not possible from this node. Commit from another node to have it."
-            question = Confirm(f"Fence {fenced}, the node you are working through?", effect)
+            question = Confirm(f"Fence {fenced}, the node you are working through?", "\n".join([effect, *hazards]))
+        elif hazards:
+            question = Confirm(f"{does} despite the risk?", "\n".join(hazards))
         else:
             self.run_worker(self._commit(force=False), group="commit")
             return
@@ -289,11 +295,11 @@ class Review(ConfirmationMixin, Screen[None]):
             if yes and not self._is_shown(asked):
                 self._invalidate_preview(_CONCURRENT_CHANGE)
             elif yes:
-                self.run_worker(self._commit(force=bool(errors)), group="commit")
+                self.run_worker(self._commit(force=bool(errors), accepted=find_named_hazards(hazards)), group="commit")
 
         self.app.push_screen(question, answered)
 
-    async def _commit(self, *, force: bool) -> None:
+    async def _commit(self, *, force: bool, accepted: Collection[Hazard] = ()) -> None:
         self._busy = True
         before, wanted, shown = self._desk.picture.original.root, self._desk.picture.config.root, self._shown
         self._before = before
@@ -301,7 +307,7 @@ class Review(ConfirmationMixin, Screen[None]):
             await self._arm(before, wanted)
             await self._watch_losses()
             self._show_status("saving …" if self._file else "committing …")
-            work = partial(Draft.commit, force=force, shown=shown)
+            work = partial(Draft.commit, force=force, shown=shown, accepted=accepted)
             notes = await self._run_with_failover(lambda: self._desk.do(work))
             self._committed = True
             self._call("Saved" if self._file else "Committed")

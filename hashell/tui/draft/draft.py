@@ -33,6 +33,7 @@ from hashell.grammar.syntax_tree import Statement, keyword_of
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.hazards import Hazard
 from hashell.model.secrets import SECRET_PARAMETERS
 from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
@@ -77,6 +78,8 @@ class Notes(Context):
     It never prompts, because the user has already reviewed the changes.
     """
 
+    accepting_argument = "review the draft again, and confirm the risk {}"
+
     def __init__(self, connection: Connection) -> None:
         super().__init__(connection)
         self.lines: list[str] = []
@@ -88,7 +91,8 @@ class Notes(Context):
         """Discard a progress message, which would be outdated when it is displayed."""
 
     def confirm_risks(self, risks: Iterable[Risk]) -> None:
-        """Accept the risks of a commit, which the review has shown."""
+        """Raise HashellError for a hazard that the user has not confirmed. The review has shown the other risks."""
+        self.require_accepted(risks)
 
     def out(self, text: str) -> None:
         self.lines.append(text)
@@ -333,11 +337,14 @@ class Draft:
         """Close the draft's cluster connection, to abort an operation that is blocked on it in another thread."""
         self._connection.end()
 
-    def commit(self, *, force: bool = False, shown: Element | None = None) -> list[str]:
+    def commit(
+        self, *, force: bool = False, shown: Element | None = None, accepted: Iterable[Hazard] = ()
+    ) -> list[str]:
         """Commit the draft to the cluster, and return the resulting messages.
 
         `force` overrides non-fatal validation errors. `shown` is the CIB that the user approved in the preview. If it
-        is given, the commit is refused when it would produce a different configuration.
+        is given, the commit is refused when it would produce a different configuration. `accepted` has the hazards
+        that the user has confirmed.
         """
         self._connection.end()  # everything done over one connection is rolled back as a single change
         self._connection.purpose = DRAFT_COMMIT_COMMAND
@@ -345,7 +352,8 @@ class Draft:
         self.notes.forget_risks()
         began = time.time()
         try:
-            commit_workspace(self.notes, self._space, force=force, shown=shown)
+            with self.notes.accepting(accepted):
+                commit_workspace(self.notes, self._space, force=force, shown=shown)
         except HashellError:
             self._connection.end()  # the connection may be broken, so retry with a new one
             raise

@@ -20,7 +20,6 @@ from hashell.client.sources import LiveSource
 from hashell.client.transition_progress import POLL_SECONDS
 from hashell.client.undo.change import Change
 from hashell.client.user_identity import describe_user
-from hashell.model.command_traits import CommandTraits
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_configuration
 from hashell.model.values.ids import base_name
@@ -84,8 +83,9 @@ class ClusterActions(MonitorBase):
                 self.warn(str(error))
                 return
 
-        dialog = Confirm(question, effect, self.preview_stream(planned_action(action)))
-        self._run_if_confirmed(dialog, partial(self._carry_out, action, question))
+        planned = planned_action(action)
+        dialog = Confirm(question, effect, self.preview_stream(planned))
+        self._run_if_confirmed(dialog, partial(self._carry_out, action, question, planned))
 
     def _run_if_confirmed(self, dialog: Screen[bool], change: Callable[[], Awaitable[None]]) -> None:
         """Show a confirmation dialog, and start the change in the background if the user agrees."""
@@ -98,11 +98,11 @@ class ClusterActions(MonitorBase):
         """
         return None if self.view.shown.cib is None else _stream_previews(planned, self.view)
 
-    async def _carry_out(self, action: Action, question: str) -> None:
+    async def _carry_out(self, action: Action, question: str, planned: PlannedChange) -> None:
         operator = self.view.watched.operator
         assert operator is not None
-        work = partial(operator.carry_out, action)
-        reversible = await self._run_with_progress(self.view, str(action), action.command, work, planned_action(action))
+        work = partial(operator.carry_out, action, accepted={*planned.shown})
+        reversible = await self._run_with_progress(self.view, str(action), action.command, work, planned)
         if reversible is not None:
             self.notify(f"done: {question.rstrip('?')}" + ("  (z undoes it)" if reversible else ""))
 
@@ -184,24 +184,29 @@ class ClusterActions(MonitorBase):
             self.warn(web_commands.refusal(f"'{redact_command(command)}'"))
             return
 
-        run = partial(self._run, command, meant, view, operator)
-        if meant.tells:
+        planned = None if meant.tells else planned_command(command, meant, view.live.ring)
+        run = partial(self._run, command, planned, view, operator)
+        if planned is None:
             self.run_worker(run())
         elif meant.name == _EDITOR:
             self._run_in_terminal(command)
         else:
             question = f"Run `{redact_command(command)}`?"
-            foresee = self.preview_stream(planned_command(command, meant, view.live.ring))
+            foresee = self.preview_stream(planned)
             named = TypeName(question, meant.grave, meant.subject, foresee) if meant.grave else None
             self._run_if_confirmed(named or Confirm(question, command_warning(meant), foresee), run)
 
     async def _run(
-        self, command: str, meant: CommandTraits, view: ClusterView, operator: ClusterChangeExecutor
+        self, command: str, planned: PlannedChange | None, view: ClusterView, operator: ClusterChangeExecutor
     ) -> None:
         shown = redact_command(command)
-        planned = None if meant.tells else planned_command(command, meant, view.live.ring)
+        accepted = {*planned.shown} if planned else set()
         said = await self._run_with_progress(
-            view, shown, command, lambda tell: operator.run(command, None if meant.tells else tell), planned
+            view,
+            shown,
+            command,
+            lambda tell: operator.run(command, tell if planned else None, accepted=accepted),
+            planned,
         )
         if said is not None:
             said = redact_configuration(said)
@@ -378,10 +383,9 @@ class ClusterActions(MonitorBase):
             return
         action = Action("fence", node.name, asked=time.time())
         question, effect = prompt_for(action)
-        foresee = self.preview_stream(planned_action(action, self.view.live.ring))
-        self._run_if_confirmed(
-            TypeName(question, effect, node.name, foresee), partial(self._carry_out, action, question)
-        )
+        planned = planned_action(action, self.view.live.ring)
+        dialog = TypeName(question, effect, node.name, self.preview_stream(planned))
+        self._run_if_confirmed(dialog, partial(self._carry_out, action, question, planned))
 
     # -- undo ---------------------------------------------------------------------------------------------------
 
@@ -404,18 +408,19 @@ class ClusterActions(MonitorBase):
         if last is None:
             self.warn("there is nothing to undo")
             return
-        effect, foresee = "\n".join(describe_rollback(last, describe_user())), self.preview_stream(planned_undo(last))
-        self._run_if_confirmed(Confirm(f"Undo: {change_label(last)}?", effect, foresee), partial(self._roll_back, last))
+        effect, planned = "\n".join(describe_rollback(last, describe_user())), planned_undo(last)
+        dialog = Confirm(f"Undo: {change_label(last)}?", effect, self.preview_stream(planned))
+        self._run_if_confirmed(dialog, partial(self._roll_back, last, planned))
 
-    async def _roll_back(self, change: Change) -> None:
+    async def _roll_back(self, change: Change, planned: PlannedChange) -> None:
         operator, label = self.view.watched.operator, change_label(change)
         assert operator is not None
 
         async def work(tell: ProgressCallback) -> bool:
-            await operator.roll_back(change, tell)
+            await operator.roll_back(change, tell, accepted={*planned.shown})
             return True
 
-        if await self._run_with_progress(self.view, f"undoing {label}", ROLLBACK, work, planned_undo(change)):
+        if await self._run_with_progress(self.view, f"undoing {label}", ROLLBACK, work, planned):
             self.notify(f"undone: {label}")
 
 

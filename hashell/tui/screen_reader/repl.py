@@ -243,7 +243,7 @@ class PlainMonitor:
             edit_copy(self.view.live.cib, action.edit)
         planned = planned_action(action, self.view.live.ring)
         if await self._confirm(question, effect, planned, name):
-            self._follow(action.command, partial(self.operator.carry_out, action), planned)
+            self._follow(action.command, partial(self.operator.carry_out, action, accepted=planned.shown), planned)
 
     async def _undo(self, operator: ClusterChangeExecutor) -> None:
         await operator.wait_for_commits()
@@ -255,7 +255,7 @@ class PlainMonitor:
         question = f"Undo: {change_label(last)}?"
         planned = planned_undo(last)
         if await self._confirm(question, "\n".join(describe_rollback(last, describe_user())), planned, ""):
-            self._follow(ROLLBACK, partial(operator.roll_back, last), planned)
+            self._follow(ROLLBACK, partial(operator.roll_back, last, accepted=planned.shown), planned)
 
     async def _shell(self, command: str) -> None:
         """Run a hashell command. One that makes changes needs confirmation, and is refused in read-only mode."""
@@ -272,7 +272,7 @@ class PlainMonitor:
         elif self._read_only:
             self._say("This view is read-only.")
         elif await self._confirm(f"Run the command {redact_command(command)}?", command_warning(meant), planned, name):
-            self._follow(command, partial(operator.run, command), planned)
+            self._follow(command, partial(operator.run, command, accepted=planned.shown), planned)
 
     async def _confirm(self, question: str, effect: str, planned: PlannedChange, name: str) -> bool:
         """Print the predicted effects of a cluster change, and return whether the user confirms it.

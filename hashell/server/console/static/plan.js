@@ -19,6 +19,7 @@ export class PlanDialog {
   #folds = null;
   #typedName = "";
   #keepsConstraint = false;
+  #acceptedRisks = new Set();
 
   constructor(app) {
     this.app = app;
@@ -46,6 +47,7 @@ export class PlanDialog {
 
   async #requestPlan(change) {
     this.#change = change;
+    this.#acceptedRisks.clear();
     if (change.nodes?.length === 0) return this.#show({ warning: "No other node is online." });
     this.#show({ progress: "Calculating the plan…" });
     const state = await this.app.client.call("POST", `${change.path}/plan`, change.body)
@@ -59,6 +61,7 @@ export class PlanDialog {
     // A move that is not awaited leaves its constraint.
     const wait = this.#keepsConstraint ? 0 : change.wait;
     const body = { ...change.body, ...change.extraFields?.(plan), expect: plan.id };
+    if (plan.risks.length) body.accept_risks = [...this.#acceptedRisks];
     if (wait) body.wait = wait;
     if (change.nameToType) body.confirm = this.#typedName;
     this.#show({ plan, progress: wait ? "Waiting for the cluster…" : "Applying…" });
@@ -76,6 +79,7 @@ export class PlanDialog {
       }
       change.onApplied();
     } catch (error) {
+      if (isShown() && error.plan?.id !== plan.id) this.#acceptedRisks.clear();
       const isUnknown = error.status === 0 || (error.status >= 500 && error.code !== "incomplete");
       const warning = isUnknown ? OUTCOME_UNKNOWN : "";
       if (!isShown()) this.app.notify(`${change.title}: ${error.message}. ${warning}`);
@@ -101,7 +105,7 @@ export class PlanDialog {
       plan && [this.#steps(plan.steps), changeList(plan.changes)],
     ];
     const close = h("button", { onclick: () => this.#dialog.close() }, "OK");
-    const footer = outcome ? close : [nameToType && this.#nameField(), this.#buttons()];
+    const footer = outcome ? close : [plan?.risks.map((risk) => this.#riskField(risk)), nameToType && this.#nameField(), this.#buttons()];
     render(this.#dialog, dialogFrame(this.#dialog, title, content, footer));
   }
 
@@ -113,8 +117,9 @@ export class PlanDialog {
     const change = this.#change;
     const { plan, progress } = this.#state;
     const confirm = {
-      class: plan?.disruptions.length || change.nameToType ? "danger" : "primary",
-      disabled: !plan || Boolean(progress) || this.app.isStale || this.#typedName !== (change.nameToType ?? ""),
+      class: plan?.disruptions.length || plan?.risks.length || change.nameToType ? "danger" : "primary",
+      disabled: !plan || Boolean(progress) || this.app.isStale || this.#typedName !== (change.nameToType ?? "")
+        || plan.risks.some((risk) => !this.#acceptedRisks.has(risk)),
       // The second half of a double click on the button that opened this dialog is no confirmation.
       onclick: (event) => event.detail < 2 && this.#apply(change, plan),
     };
@@ -145,6 +150,17 @@ export class PlanDialog {
       muted(wait && !this.#keepsConstraint ? TEMPORARY : LASTING));
   }
 
+  #riskField(risk) {
+    const onchange = ({ target }) => {
+      this.#acceptedRisks[target.checked ? "add" : "delete"](risk);
+      this.draw();
+    };
+    // The key includes the plan, so that the box of an earlier plan does not stay checked.
+    return h("label", { key: `${this.#state.plan.id} ${risk}`, class: "check" },
+      h("input", { type: "checkbox", disabled: this.#isApplying, onchange }),
+      `Accept the risk ${risk}`);
+  }
+
   #nameField() {
     const oninput = ({ target }) => {
       this.#typedName = target.value.trim();
@@ -154,14 +170,14 @@ export class PlanDialog {
       h("input", { oninput, disabled: this.#isApplying, autocomplete: "off", autocapitalize: "off", spellcheck: "false" }));
   }
 
-  #diagnostic({ severity, text, remedy, line }) {
+  #diagnostic({ severity, text, remedy, line, risk }) {
     const { onLocate } = this.#change;
     const onclick = () => {
       this.#dialog.close();
       onLocate(line);
     };
-    return h("div", { class: `callout ${{ error: "bad", warning: "warn" }[severity] ?? "info"}` },
-      h("p", {}, withCommands(text)),
+    return h("div", { class: `callout ${risk ? "bad" : { error: "bad", warning: "warn" }[severity] ?? "info"}` },
+      h("p", {}, risk && severity !== "error" && `Risk ${risk}: `, withCommands(text)),
       remedy && h("p", {}, withRemedies(remedy)),
       onLocate && line > 0 && h("button", { class: "link", onclick }, `Go to line ${line}`));
   }

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.authoring.record_keeping import check_adoptions, check_data, keep_records
+from hashell.authoring.record_keeping import check_adoptions, keep_records
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, local_or_first, map_hosts, this_host
 from hashell.deploy import node_control
@@ -30,7 +30,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.replica_list import split_nodes
 from hashell.model.rolling_markers import find_rolling_markers
-from hashell.operations.commit import announce_risks, commit_workspace
+from hashell.operations.commit import announce_risks, commit_workspace, find_configuration_risks
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
@@ -183,7 +183,8 @@ def _with_current_records(session: Session, found: Backup, hosts: Sequence[Host]
     stored = plans.read_stored_cibs(hosts, found)
     current = max((cib for cib in stored if cib is not None), key=CibVersion.of, default=empty_cib())
     result = keep_records(current, found.cib)
-    session.tell(*result.list_notes(), *check_adoptions(current, result.root), *check_data(current, result.root))
+    session.tell(*result.list_notes(), *check_adoptions(current, result.root))
+    session.confirm_risks(find_configuration_risks(current, result.root))
     cib = deepcopy(result.root)
     # After an interrupted restore, a host that still has an older CIB must not appear to have the newest records.
     if CibVersion.of(current) > CibVersion.of(cib):

@@ -81,7 +81,6 @@ def _parse_node_arguments(session: Session, words: Arguments, command: str) -> t
 
     The count is None without --embedded. It defaults to the size of the existing cluster, or 3. Raises HashellError.
     """
-    session.drop_nodes_beside_all(words)
     names = [ALL] if words.has(ALL) else list(words)
     if not words.has("--embedded"):
         return None, names

@@ -30,7 +30,7 @@ from hashell.operations.commit import commit_workspace
 from hashell.operations.goals import Goal
 from hashell.operations.goals import State as GoalState
 from hashell.operations.wait import take_baseline, wait_for_transition
-from hashell.shell.commands.cluster.session_cluster import exclusive
+from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
@@ -163,10 +163,13 @@ def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, st
     job = _check(session, wizard, given)
     if job.is_configured:
         return job
+    SessionCluster(session).review("" if job.command else job.text)
     if session.is_typed and not session.has_agreed:
         session.out("\n".join(job.describe()))
         session.confirm("Prepare the hosts and commit this")
+    confirmed = {*session.confirmed}
     session.end_line()  # the preparation can take hours
+    session.confirmed.update(confirmed)
     run_stages(session.tell, job.preparation.site.hosts, job.preparation.plan())
     if not job.command:
         try:

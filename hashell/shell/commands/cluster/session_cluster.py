@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
 from functools import wraps
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar
 
 from lxml import etree
 
@@ -12,13 +12,21 @@ from hashell.client.cluster import Cluster
 from hashell.client.host import Host, all_hosts, read_local_node_name
 from hashell.deploy.local_cluster import MEMBER_STATES
 from hashell.deploy.nodelist_lock import lock_node_list
+from hashell.grammar.edit.node_references import delete_node_references
+from hashell.grammar.edit.nodes import delete_node
 from hashell.grammar.edit.statements import Mode
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.operations.commit import commit_workspace
+from hashell.model.hazards import Hazard
+from hashell.operations.actions import edit_copy
+from hashell.operations.commit import commit_workspace, find_configuration_risks
 from hashell.operations.wait import wait_for_startup
 from hashell.shell.commands import corosync
 from hashell.shell.session import Session
+
+if TYPE_CHECKING:
+    from hashell.authoring.workspace import Workspace
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -61,13 +69,31 @@ class SessionCluster:
     def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
         return self._session.run(work(self._session.cluster()))
 
+    def review(self, statements: str) -> None:
+        from hashell.operations.risks import find_risks
+
+        try:
+            space = self._load(statements)
+            before, after = space.present(), space.outcome()
+        finally:
+            self._session.drop_workspace()
+        self._session.connection.approve_change()
+        self._session.confirm_risks(find_risks(before, after, self._session.target, outage=True), in_scripts=True)
+
     def configure(self, statements: str) -> None:
+        try:
+            space = self._load(statements)
+            # The setup code has validated its statements, and reports missing packages itself.
+            with self._session.accepting([Hazard.NO_QUORUM]):  # a refusal would leave the procedure half done
+                commit_workspace(self._session, space, force=True, last=True, known=space.findings()[1])
+        finally:
+            self._session.drop_workspace()
+
+    def _load(self, statements: str) -> Workspace:
         self._session.drop_workspace()
         space = self._session.workspace
         space.apply(space.parser.parse_text(statements, self._session.command).check(), Mode.UPDATE)
-        # The setup code has validated its statements, and reports missing packages itself.
-        commit_workspace(self._session, space, force=True, last=True, known=space.findings()[1])
-        self._session.drop_workspace()
+        return space
 
     def reload_ring(self) -> None:
         corosync.reload(self._session, [])
@@ -91,6 +117,14 @@ class SessionCluster:
         from hashell.status.simulation.outages import check_leaves_nothing
 
         check_leaves_nothing(cib, node)
+
+    def review_deletion(self, cib: etree._Element, node: str) -> None:
+        def delete(copy: Cib) -> None:
+            delete_node_references(copy, node)
+            delete_node(copy, node)
+
+        if Cib(cib).find_node(node) is not None:
+            self._session.confirm_risks(find_configuration_risks(cib, edit_copy(cib, delete)))
 
     def is_idle(self) -> bool:
         try:

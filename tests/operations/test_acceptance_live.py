@@ -1,0 +1,114 @@
+"""A running cluster refuses each hazard in a script and over HTTP, and changes nothing first."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+from hashell.model.exit_codes import ExitCode
+from tests.server.harness import HASHELL, Site, served_cluster
+from tests.support.patience import wait_until
+
+CONFIGURATION = """
+primitive web ocf:pacemaker:Dummy
+primitive shop ocf:pacemaker:Dummy
+location only-here shop rule -inf: #cluster-name ne embedded
+location web-home web 1000: node3
+"""
+DATABASE = """
+primitive db ocf:pacemaker:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
+clone dbs db meta promotable=true
+"""
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    """Provide a cluster that the tests damage further and further, so they must run in their order."""
+    with served_cluster(tmp_path_factory.mktemp("site"), 3, CONFIGURATION) as running:
+        yield running
+
+
+def run_script(site: Site, script: str) -> subprocess.CompletedProcess[str]:
+    words = [*HASHELL, "-F", "-y", "--output-as=json", "-f", "-"]
+    return subprocess.run(words, env=site.environment, input=script, capture_output=True, text=True)
+
+
+def show(site: Site) -> str:
+    return site.shell("configure", "show")
+
+
+def assert_script_is_refused(site: Site, script: str, risk: str) -> None:
+    before, done = show(site), run_script(site, script)
+    assert done.returncode == ExitCode.REFUSED, done.stderr
+    errors = [json.loads(line) for line in done.stderr.splitlines() if '"risk-not-accepted"' in line]
+    assert risk in [error["fields"]["risk"] for error in errors]
+    assert show(site) == before
+
+
+def assert_request_is_refused(site: Site, path: str, body: dict[str, object], risk: str) -> None:
+    server, before = site.serve(), show(site)
+    plan = server.request("POST", f"{path}/plan", body, site.admin_token).json
+    assert risk in plan["risks"]
+    reply = server.request("POST", f"{path}/apply", {**body, "expect": plan["id"]}, site.admin_token)
+    assert (reply.status, reply.json["error"]) == (409, "risk-not-accepted")
+    (error,) = (each for each in reply.json["diagnostics"] if each["risk"] == risk)
+    assert f'"accept_risks": ["{risk}"]' in error["remedy"] and show(site) == before
+
+
+def test_rename_that_stops_a_resource_changes_nothing_without_confirmation(site: Site) -> None:
+    conf = site.cluster.node_settings("node1").corosync_conf
+    before = conf.read_text(), show(site)
+    words = [*HASHELL, "cluster", "rename", "office"]
+    done = subprocess.run(words, env=site.environment, input="", capture_output=True, text=True)
+    assert done.returncode != 0 and "shop" in done.stderr
+    assert (conf.read_text(), show(site)) == before
+    site.shell("-y", "cluster", "rename", "office")
+    assert "office" in conf.read_text() and "cluster-name=office" in show(site)
+
+
+def test_all_beside_a_node_stops_no_node(site: Site) -> None:
+    assert run_script(site, "cluster stop --all node2").returncode == ExitCode.USAGE
+    assert all(map(site.cluster.node_running, site.cluster.names))
+
+
+def test_fencing_cannot_be_taken_from_data_and_no_deletion_begins(site: Site) -> None:
+    site.load(DATABASE)
+    script = "configure\ndelete --force web\nproperty stonith-enabled=false\ncommit\n"
+    assert_script_is_refused(site, script, "unfenced-data")
+    assert_request_is_refused(site, "/v1", {"text": "property stonith-enabled=false"}, "unfenced-data")
+
+
+def test_list_of_current_replicas_cannot_be_overridden(site: Site) -> None:
+    site.shell("-y", "-w", "node", "standby", "node2")
+    wait_until(lambda: '="node1 node3"' in show(site))
+    assert_script_is_refused(site, "resource meta dbs set track-replicas false", "outdated-replica")
+    text = "clone dbs db meta promotable=true track-replicas=false"
+    assert_request_is_refused(site, "/v1", {"text": text}, "outdated-replica")
+    site.shell("-w", "node", "online", "node2")
+    site.shell("-F", "-w", "--accept-risk=outdated-replica", "configure", "delete", "dbs", "db")
+
+
+def test_end_of_maintenance_cannot_start_a_second_copy(site: Site) -> None:
+    site.shell("-w", "configure", "property", "stonith-enabled=false", "maintenance-mode=true")
+    site.shell("-y", "cluster", "stop", "node3")
+    site.wait_until_idle()
+    for script in ("configure property maintenance-mode=false", "maintenance off"):
+        assert_script_is_refused(site, script, "double-start")
+    assert_request_is_refused(site, "/v1", {"text": "property maintenance-mode=false"}, "double-start")
+    body = {"text": "property maintenance-mode=false", "accept_risks": ["double-start"]}
+    assert site.serve().request("POST", "/v1/apply", body, site.admin_token).json["committed"]
+
+
+def test_nothing_is_changed_without_quorum(site: Site) -> None:
+    site.kill_node("node2")
+    wait_until(lambda: site.serve().get("/v1/status", site.admin_token).json.get("quorum") is False, timeout=90)
+    for script in ("resource stop web", "configure primitive new ocf:pacemaker:Dummy", "cluster rename other"):
+        assert_script_is_refused(site, script, "no-quorum")
+    preview = subprocess.run([*HASHELL, "--dry-run", "resource", "stop", "web"], env=site.environment, input=b"")
+    assert preview.returncode == ExitCode.REFUSED
+    assert_request_is_refused(site, "/v1/actions", {"action": "stop", "target": "web"}, "no-quorum")
+    assert run_script(site, "resource stop web --accept-risk no-quorum").returncode == 0
+    assert "target-role=Stopped" in show(site)

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
-from hashell.model.text.xml_format import decompress_cib, parse
+from hashell.model.text.xml_format import parse_document
 from hashell.stack.limited_reads import read_file
 
 
@@ -23,9 +23,7 @@ def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode
     origin = "the command line" if text is not None else path or "standard input"
     try:
         if text is not None:
-            return parse(text.strip().encode())
-        return parse(
-            decompress_cib(read_file(path, MAX_XML_BYTES) if path else read_stream(sys.stdin.buffer, MAX_XML_BYTES))
-        )
+            return parse_document(text.strip().encode())
+        return parse_document(read_file(path, MAX_XML_BYTES) if path else read_stream(sys.stdin.buffer, MAX_XML_BYTES))
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
         raise ToolError(f"cannot read XML from {origin}: {error}", code) from None

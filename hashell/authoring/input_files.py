@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import io
+import os
 import sys
 
 from hashell.authoring.example_configs import readable_path
 from hashell.client.diagnostics import UnreadableFile
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import decode_text, encode_text
-from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES, OVER_LIMIT, read_stream
+from hashell.model.text.input_limits import MAX_TEXT_BYTES, InputTooLarge, check_statements, read_stream
 from hashell.stack.limited_reads import read_file
 
 URL_SCHEMES = ("http://", "https://", "file://")
@@ -18,8 +19,10 @@ URL_SCHEMES = ("http://", "https://", "file://")
 def read_source(path: str, limit: int = MAX_TEXT_BYTES, *, urls: bool = True) -> str:
     """Read text from a file, a URL or `-` (standard input). Raises HashellError (UnreadableFile)."""
     text = decode_text(read_source_bytes(path, limit, urls=urls))
-    if text.count("\n") > MAX_LINES:
-        raise _build_error(path, f"{OVER_LIMIT} {MAX_LINES:,} lines")
+    try:
+        check_statements(text)
+    except InputTooLarge as error:
+        raise _build_error(path, str(error)) from None
     return text
 
 
@@ -33,7 +36,7 @@ def read_source_bytes(path: str, limit: int, *, urls: bool = True) -> bytes:
             return read_stream(getattr(sys.stdin, "buffer", None) or io.BytesIO(encode_text(sys.stdin.read())), limit)
         if urls and path.startswith(URL_SCHEMES):
             return _download(path, limit)
-        return read_file(readable_path(path), limit)
+        return read_file(readable_path(os.path.expanduser(path)), limit)
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or getattr(error, "reason", None) or error
         raise _build_error(path, str(reason)) from None

@@ -18,6 +18,7 @@ import os
 import re
 import tomllib
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
@@ -25,6 +26,7 @@ from hashell.grammar.checks.value_types import KINDS
 from hashell.grammar.render.quoting import quote
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
+from hashell.stack.limited_reads import read_settings_text
 
 LIBRARY = Path(__file__).with_name("library")
 _PLACE = re.compile(r"\$\{([\w.-]+)\}")
@@ -222,9 +224,9 @@ def _files() -> dict[str, Path]:
 def _resolve_alias(name: str) -> str:
     """Translate a crmsh script name to the name of the equivalent wizard, or '' if there is none."""
     for stem, path in sorted(_files().items()):
-        first = path.read_text(encoding="utf-8", errors="replace").partition("\n")[0]
-        if re.match(r"names = .*" + re.escape(json.dumps(name)), first):
-            return stem
+        with suppress(OSError):  # loading that wizard reports the error
+            if re.match(r"names = .*" + re.escape(json.dumps(name)), read_settings_text(path)):
+                return stem
     return ""
 
 
@@ -253,7 +255,7 @@ def load_wizard(name: str) -> Wizard:
             reason="no-such-script",
         )
     try:
-        data = tomllib.loads(path.read_text(encoding="utf-8"))
+        data = tomllib.loads(read_settings_text(path))
         parameters = tuple(WizardParameter(**p) for p in data.get("param", ()))
         wizard = Wizard(name, data["summary"], data["about"], data["text"], parameters)
         if path.parent == LIBRARY:  # a preparation depends on its wizard's parameters
@@ -268,8 +270,9 @@ def load_wizard(name: str) -> Wizard:
         raise failed(
             f"{path} is not a wizard definition: the key {error} is missing", "add it", reason="invalid-file"
         ) from None
-    except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError, TypeError) as error:
-        raise failed(f"{path} is not a wizard definition: {error}", "correct the file", reason="invalid-file") from None
+    except (OSError, ValueError, TypeError, RecursionError) as error:
+        cause = "it is nested too deeply" if isinstance(error, RecursionError) else getattr(error, "strerror", error)
+        raise failed(f"{path} is not a wizard definition: {cause}", "correct the file", reason="invalid-file") from None
     return wizard
 
 

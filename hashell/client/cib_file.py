@@ -15,7 +15,7 @@ from hashell.client.tickets import put_ticket
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.input_limits import MAX_XML_BYTES
-from hashell.model.text.xml_format import compact, decompress_cib, parse, pretty
+from hashell.model.text.xml_format import compact, decompress_cib, parse_document, pretty
 from hashell.stack.limited_reads import read_file
 
 
@@ -52,7 +52,7 @@ class CibFile(Cluster):
         """Read and parse the CIB file, which may be compressed like a scheduler input."""
         try:
             data = read_file(self.path, MAX_XML_BYTES)
-            root = parse(expanded := decompress_cib(data))
+            root = parse_document(expanded := decompress_cib(data))
             self._is_compressed = expanded is not data
         except OSError as error:
             raise HashellError(UnreadableCib(path=str(self.path), reason=error.strerror or str(error))) from None

@@ -12,7 +12,7 @@ from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.model.cib.limits import COUNTER_LIMIT
 from hashell.model.diagnostics import HashellError
 from hashell.model.schema import schema_names
-from hashell.stack.limited_reads import read_text
+from hashell.stack.limited_reads import read_config_text
 
 
 class CrmFile(CibFile):
@@ -24,7 +24,7 @@ class CrmFile(CibFile):
         The CIB's version is derived from the file's modification time. A missing file gives an empty configuration.
         """
         try:
-            text, changed = read_text(self.path), self.path.stat().st_mtime_ns // 1_000_000
+            text, changed = read_config_text(self.path), self.path.stat().st_mtime_ns // 1_000_000
         except FileNotFoundError:
             text, changed = "", 0
         except OSError as error:

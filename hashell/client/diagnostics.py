@@ -8,6 +8,7 @@ from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.text.decoding import NOT_TEXT
 from hashell.model.text.input_limits import OVER_LIMIT
 
 # Exit codes that indicate a down or hung node, so that another node is worth trying.
@@ -180,6 +181,8 @@ class UnreadableFile(Diagnostic):
             return "free space there, or choose another path"
         if self.reason.startswith(OVER_LIMIT):
             return "check that it is the right file, or split it"
+        if self.reason == NOT_TEXT:
+            return "check that it is the right file, and save it as UTF-8"
         if self.reason.startswith(NOT_AN_ARCHIVE):
             return "check that it is the right file and was copied completely"
         return "check the name and the permissions"

@@ -13,16 +13,17 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TypeVar
 
-from hashell.client.diagnostics import NO_CLUSTER_HINT, failed
+from hashell.client.diagnostics import NO_CLUSTER_HINT, UnreadableFile, failed
 from hashell.client.node_names import resolve_node_names
 from hashell.client.sources import embedded_nodes, is_running
 from hashell.client.ssh import Login, choose_login, extract_output, mark_output
 from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
+from hashell.model.text.input_limits import InputTooLarge, format_size
 from hashell.settings import TOKEN_FILE, NodeSettings, embedded_dir
 from hashell.stack.corosyncconf.line_syntax import decode_conf
-from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, parse_configured_cluster
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, check_sections, parse_configured_cluster
 from hashell.stack.limited_reads import read_text
 
 T = TypeVar("T")
@@ -143,9 +144,11 @@ class Host:
         result = self.run(f"cat -- {shlex.quote(str(path))}")
         return None if result.returncode else result.stdout
 
-    def read(self, path: Path) -> bytes:
-        """Return the contents of a file. Raises HashellError."""
-        result = self.run(f"cat -- {shlex.quote(str(path))}")
+    def read(self, path: Path, limit: int = 0) -> bytes:
+        """Return the contents of a file. Raises HashellError, also if it has more than `limit` bytes."""
+        result = self.run(f"{f'head -c {limit + 1}' if limit else 'cat'} -- {shlex.quote(str(path))}")
+        if 0 < limit < len(result.stdout):
+            raise failed(f"{self.name}: {path}: {InputTooLarge(format_size(limit))}", reason="cannot-read")
         if result.returncode:
             reason = result.stderr.decode(errors="replace").strip().rpartition(": ")[2] or "unreadable"
             raise failed(f"{self.name}: {path}: {reason}", reason="cannot-read")
@@ -153,7 +156,11 @@ class Host:
 
     def conf(self) -> str:
         """Return the text of the host's corosync.conf. Raises HashellError."""
-        return decode_conf(self.read(self.settings.corosync_conf))
+        path = self.settings.corosync_conf
+        try:
+            return check_sections(decode_conf(self.read(path)))
+        except InputTooLarge as error:
+            raise HashellError(UnreadableFile(path=f"{path} on {self.name}", reason=str(error))) from None
 
     def can_own(self, owner: str) -> bool:
         """Return whether files on this host can be given to USER:GROUP. Raises HashellError."""
@@ -302,7 +309,7 @@ def parse_ssh_host(word: str, settings: NodeSettings | None = None) -> Host:
 def read_local_conf(settings: NodeSettings) -> CorosyncText | None:
     """Return the parsed local corosync.conf, or None if it defines no cluster. Raises HashellError if unreadable."""
     try:
-        return parse_configured_cluster(read_text(settings.corosync_conf))
+        return parse_configured_cluster(check_sections(read_text(settings.corosync_conf)))
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -327,7 +334,9 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
         return [Host(settings.name, settings, local=True) for settings in embedded]
     settings = NodeSettings()
     try:
-        conf = read_text(settings.corosync_conf)
+        conf = check_sections(read_text(settings.corosync_conf))
+    except InputTooLarge as error:
+        raise HashellError(UnreadableFile(path=str(settings.corosync_conf), reason=str(error))) from None
     except OSError as error:
         raise failed(
             f"this host is not in a cluster: {settings.corosync_conf}: {error.strerror}",

@@ -18,6 +18,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import decode_text
 from hashell.settings import TOKEN_FILE
+from hashell.stack.limited_reads import read_file
 
 USERS_FILE = TOKEN_FILE.with_name("ssh-users")
 _ENTRY = re.compile(r"(\w[\w.-]*)(?:@(\w[\w.:-]*))?", re.ASCII)
@@ -90,7 +91,7 @@ def read_users() -> SshUsers:
                     f"check its contents, and run: chown root {path}; chmod go-w {path}",
                     reason="permission-denied",
                 )
-        return decode_users(USERS_FILE.read_bytes(), str(USERS_FILE))
+        return decode_users(read_file(USERS_FILE), str(USERS_FILE))
     except FileNotFoundError:
         return SshUsers()
     except OSError as error:

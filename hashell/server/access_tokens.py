@@ -20,6 +20,7 @@ from hashell.client.diagnostics import failed
 from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.diagnostics import HashellError
 from hashell.settings import TOKEN_FILE, NodeSettings
+from hashell.stack.limited_reads import read_file
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids
 
 SYSTEM_TOKEN_FILE = TOKEN_FILE
@@ -82,7 +83,7 @@ class TokenStore:
             stat = self.path.stat()
             signature = stat.st_ino, stat.st_ctime_ns, stat.st_size
             if signature != self._signature:
-                self._tokens, self._signature = _parse(self.path.read_bytes()), signature
+                self._tokens, self._signature = _parse(read_file(self.path)), signature
         except FileNotFoundError:
             return ()
         except OSError as error:

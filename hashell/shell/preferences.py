@@ -151,10 +151,12 @@ class Preferences:
             return
         import configparser
 
+        from hashell.stack.limited_reads import read_settings_text
+
         parser = configparser.ConfigParser(interpolation=None)
         try:
-            parser.read(preferences_file(), encoding="utf-8")
-        except (configparser.Error, OSError, UnicodeDecodeError) as error:
+            parser.read_string(read_settings_text(preferences_file()), str(preferences_file()))
+        except (configparser.Error, OSError) as error:
             reason = str(error).splitlines()[0]
             message = f"cannot read {preferences_file()}: {reason}"
             self.problems.append(

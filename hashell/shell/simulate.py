@@ -13,7 +13,8 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
-from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
+from hashell.model.text.input_limits import MAX_XML_BYTES, InputTooLarge, read_stream
+from hashell.model.text.xml_format import parse_document
 from hashell.model.values.scalars import boolean
 from hashell.stack.limited_reads import read_file
 
@@ -154,7 +155,6 @@ def _read_input(options: argparse.Namespace) -> _Element:
 
     from hashell.model.schema import NotACib, UnknownSchema, describe, find_cib_problems, place_of
     from hashell.model.schema.tolerance import simulate_refuses, sort_violations
-    from hashell.model.text.xml_format import decompress_cib, parse
 
     name = options.xml_file
     if name is not None and name.endswith(".crm") and (path := _find_crm_file(name)):
@@ -170,7 +170,9 @@ def _read_input(options: argparse.Namespace) -> _Element:
     except OSError as error:
         raise _fail(name, error.strerror or str(error), "name a readable CIB file", ExitCode.DATAERR) from None
     try:
-        cib = parse(decompress_cib(data))
+        cib = parse_document(data)
+    except InputTooLarge as error:
+        raise _fail(name, str(error), "check that it is the right file", ExitCode.DATAERR) from None
     except etree.XMLSyntaxError as error:
         raise _fail(name, f"not well-formed: {error.msg}", "correct the XML", ExitCode.DATAERR) from None
     except (OSError, ValueError) as error:

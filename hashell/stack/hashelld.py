@@ -23,6 +23,7 @@ from hashell.model.release import VERSION
 from hashell.model.values.scalars import boolean
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import python_command, sanitize_daemon_environment, with_hashell_pythonpath
+from hashell.stack.limited_reads import read_file
 from hashell.stack.log_file import open_log
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.check_process import run_forked
@@ -262,7 +263,7 @@ def has_device(settings: NodeSettings) -> bool:
 def is_configured_as_voter(settings: NodeSettings) -> bool:
     """Return whether corosync.conf makes this node a voter, which runs only the membership daemon."""
     with contextlib.suppress(OSError):
-        if b"only_ring" not in settings.corosync_conf.read_bytes():
+        if b"only_ring" not in read_file(settings.corosync_conf):
             return False  # the common case; parsing the file needs a fork
     return _query_conf(settings, lambda _conf, node: node.only_ring)
 

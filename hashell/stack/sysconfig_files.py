@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
+from hashell.stack.limited_reads import read_file
+
 #: hashell's units read both in this order, so a variable in the second overrides the first.
 DIRECTORIES = (Path("/etc/default"), Path("/etc/sysconfig"))
 _UNIT_DIRECTORY = Path("/usr/lib/systemd/system")
@@ -14,7 +16,7 @@ _UNITS = {"sbd": ("sbd.service",), "pacemaker": ("pacemaker.service", "pacemaker
 
 def _read_local(path: Path) -> bytes | None:
     try:
-        return path.read_bytes()
+        return read_file(path)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError:

@@ -8,6 +8,7 @@ import pytest
 
 from hashell.cli import main
 from hashell.grammar.editable_cib import Cib
+from hashell.model.text import input_limits as limits
 from hashell.model.text.input_limits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
 from hashell.shell import batch_mode
 from hashell.shell.session import Session
@@ -127,6 +128,71 @@ def test_a_huge_file_is_refused(hashell: Hashell, monkeypatch: pytest.MonkeyPatc
     result = hashell(*command.split(), "big") if command else hashell("status")
     Path("big").unlink()
     assert result.code and "MiB" in result.err
+
+
+def wrap_resources(xml: str) -> str:
+    return f"<cib><configuration><resources>{xml}</resources></configuration></cib>"
+
+
+@pytest.mark.parametrize("command", ["check {}", "-f {}", "configure load update {}", "apply {}", "fmt {}"])
+@pytest.mark.parametrize(
+    ("line", "count", "limit"),
+    [
+        (f"{DUMMY}\n", limits.MAX_STATEMENTS + 1, limits.MAX_STATEMENTS),
+        ("tag t" + " a" * 98 + "\n", limits.MAX_WORDS // 100 + 1, limits.MAX_WORDS),
+        ("x eq 1 and \\\n", limits.MAX_STATEMENT_WORDS // 4, limits.MAX_STATEMENT_WORDS),
+    ],
+    ids=["statements", "words", "rule"],
+)
+def test_text_with_too_many_objects_is_refused(hashell: Hashell, command, line, count, limit) -> None:
+    Path("big.crm").write_text(line * count)
+    result = hashell(*command.format("big.crm").split())
+    assert result.code and "big.crm" in result.err and f"{limit:,}" in result.err
+
+
+@pytest.mark.parametrize(
+    "command", ["configure load xml update {}", "simulate -x {}", "cib cibstatus load {}", "CIB_file"]
+)
+@pytest.mark.parametrize(
+    ("build", "limit"),
+    [
+        (lambda: "<a/>" * limits.MAX_XML_TAGS, limits.MAX_XML_TAGS),
+        (lambda: '<primitive id="a"/>' * (limits.MAX_STATEMENTS + 1), limits.MAX_STATEMENTS),
+        (lambda: "<rule>" * 1500 + "</rule>" * 1500, 250),
+        (lambda: "<a " + " ".join(f'a{n}=""' for n in range(2001)) + "/>", limits.MAX_ELEMENT_ATTRIBUTES),
+    ],
+    ids=["tags", "objects", "levels", "attributes"],
+)
+def test_xml_past_a_limit_is_refused(hashell: Hashell, monkeypatch, command, build, limit) -> None:
+    Path("big.xml").write_text(wrap_resources(build()))
+    if command == "CIB_file":
+        monkeypatch.setenv("CIB_file", "big.xml")
+        command = "configure show"
+    result = hashell(*command.format("big.xml").split())
+    assert result.code and "big.xml" in result.err and f"limit of {limit:,}" in result.err
+
+
+@pytest.mark.parametrize(
+    ("content", "cause"),
+    [(b"a = " + b"[" * 5000, "nested"), (b"# \xfc", "UTF-8"), (bytes(limits.MAX_SETTINGS_BYTES + 1), "1 MiB")],
+    ids=["nested", "latin-1", "large"],
+)
+def test_wrong_wizard_file_is_refused(hashell: Hashell, monkeypatch, tmp_path, content, cause) -> None:
+    (tmp_path / "own.toml").write_bytes(content)
+    monkeypatch.setenv("HASHELL_SCRIPTS", str(tmp_path))
+    result = hashell("script", "show", "own")
+    assert result.code and "own.toml" in result.err and cause in result.err
+
+
+@pytest.mark.parametrize("values", ["[" * 50_000, '{"a":' * 100 + "1" + "}" * 100], ids=["arrays", "objects"])
+def test_deeply_nested_json_request_is_refused(hashell: Hashell, values: str) -> None:
+    assert hashell("script", "json", f'["verify", "virtual-ip", {values}]').code
+
+
+def test_tilde_in_a_script_names_the_home_directory(hashell: Hashell, cib_file: Path) -> None:
+    (Path.home() / "own.crm").write_text(DUMMY)
+    assert hashell("configure", stdin="load update ~/own.crm\n").code == 0
+    assert 'id="a"' in cib_file.read_text()
 
 
 def test_endless_and_overlong_input_is_refused(hashell: Hashell) -> None:

@@ -10,7 +10,8 @@ from hashell.model.diagnostics import HashellError, Place
 from hashell.model.text.suspicious_characters import diagnose_character, find_suspects
 
 #: Takes a glob pattern and the including file; returns the name and text of each match.
-IncludeReader = Callable[[str, str], Sequence[tuple[str, str]]]
+#: Takes a pattern and the including file. Returns each matching file's name, and a function that reads it.
+IncludeReader = Callable[[str, str], Sequence[tuple[str, Callable[[], str]]]]
 Lines = Iterator[tuple[str, Place]]
 
 MAX_DEPTH = 32
@@ -87,8 +88,8 @@ class Preprocessor:
             self._warn(
                 place, f"include {pattern} was read on this host", "for another node, include a copy of its files"
             )
-        for name, text in files:
-            yield from self.expand(text, name, depth)
+        for name, read in files:
+            yield from self.expand(read(), name, depth)
 
     def _count(self, text: str, place: Place) -> str:
         """Add a text's length to the size of the expanded configuration, and return the text unchanged.

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import getpass
+import io
 import os
 import sys
 
 from hashell.client.diagnostics import UnreadableFile, failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, PLACEHOLDER
+from hashell.model.text.decoding import NOT_TEXT, decode_value
+from hashell.model.text.input_limits import read_stream
+from hashell.stack.limited_reads import read_file
 
 STDIN = "-"
 #: Agents get the value in an environment variable, which Linux limits to 128 KiB.
@@ -26,12 +30,9 @@ def read_value(path: str, label: str) -> str:
         if path == STDIN and sys.stdin is not None and sys.stdin.isatty():
             value = _prompt(label)
         else:
-            data = _read_bytes(path)
-            if len(data) > _MAX_BYTES:
-                raise HashellError(UnreadableFile(path=name, reason=f"a secret has at most {_MAX_BYTES} bytes"))
-            value = data.decode("utf-8-sig").rstrip("\r\n")
+            value = decode_value(_read_bytes(path)).rstrip("\r\n")
     except UnicodeError:
-        raise HashellError(UnreadableFile(path=name, reason="it is not UTF-8 text")) from None
+        raise HashellError(UnreadableFile(path=name, reason=NOT_TEXT)) from None
     except OSError as error:
         raise HashellError(UnreadableFile(path=name, reason=error.strerror or str(error))) from None
     if not value:
@@ -65,10 +66,10 @@ def validate_value(value: str) -> None:
 
 def _read_bytes(path: str) -> bytes:
     if path != STDIN:
-        with open(os.path.expanduser(path), "rb") as file:
-            return file.read(_MAX_BYTES + 1)
-    data = b"" if sys.stdin is None else getattr(sys.stdin, "buffer", sys.stdin).read(_MAX_BYTES + 1)
-    return data.encode() if isinstance(data, str) else data
+        return read_file(os.path.expanduser(path), _MAX_BYTES)
+    if sys.stdin is None:
+        return b""
+    return read_stream(getattr(sys.stdin, "buffer", None) or io.BytesIO(sys.stdin.read().encode()), _MAX_BYTES)
 
 
 def _prompt(label: str) -> str:

@@ -8,11 +8,11 @@ import shlex
 import ssl
 from collections.abc import Iterator
 from functools import partial
-from pathlib import Path
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
+from hashell.client.secrets.value_reader import STDIN, read_value, validate_value
 from hashell.deploy.preparation import ipmi
 from hashell.deploy.preparation.site import Facts, Node, Preparation, check_unused_disk, problem, read_disk
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage
@@ -22,13 +22,22 @@ from hashell.deploy.sbd.setup import describe_name_mismatch
 from hashell.model.cib.secret_references import Secret
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import PLACEHOLDER
-from hashell.model.text.decoding import decode_text
 from hashell.model.values.scalars import is_true
 
 _SECONDS = 10
 _CREDENTIALS = "check username= and the content of password_file="
 #: IPMI's Get Channel Authentication Capabilities, which needs no login.
 _IPMI_REQUEST = bytes.fromhex("0600ff07000000000000000000092018c88100388e04b5")
+
+
+def _read_password(name: str) -> str:
+    """Return the password in a file. Raises HashellError."""
+    # Standard input is not an option, because a script's checks and its run both read the file.
+    password = read_value(f"./{name}" if name == STDIN else name, "the password")
+    validate_value(password)
+    if "\n" in password or "\r" in password:
+        raise failed(f"{name} has more than one line", reason="invalid-secret")
+    return password
 
 
 class PowerFencing(Preparation):
@@ -43,13 +52,11 @@ class PowerFencing(Preparation):
         pairs = (item.partition("=") for item in self.values["controllers"].replace(",", " ").split())
         self.controllers = {node: address for node, _, address in pairs}
         self.port = int(self.values["port"] or self.default_port)
-        self.password, self._password_problem = "", "is empty"
+        self.password, self._password_problem = "", ""
         try:
-            self.password = decode_text(Path(self.values["password_file"]).read_bytes()).rstrip("\r\n")
-        except OSError as error:
-            self._password_problem = f"cannot be read: {error.strerror}"
-        if "\n" in self.password or "\r" in self.password:
-            self.password, self._password_problem = "", "has more than one line"
+            self.password = _read_password(self.values["password_file"])
+        except HashellError as error:
+            self._password_problem = error.diagnostics[0].text()
 
     def list_packages(self) -> list[str]:
         return [self.agent.replace("fence_", "fence-agents-")]
@@ -76,8 +83,8 @@ class PowerFencing(Preparation):
             message = "with prepare=yes, the password is not part of the command"
             yield problem(message, "leave out password=, and use password_file=", reason="conflicting-arguments")
         if not self.password:
-            message = f"password_file={self.values['password_file']} {self._password_problem}"
-            yield problem(message, "write the password into a file that only root can read", reason="cannot-read")
+            hint = "write only the password into a file that only root can read"
+            yield problem(f"password_file: {self._password_problem}", hint, reason="cannot-read")
 
     def _find_wrong_controller(self) -> str:
         """Return why the controllers do not match the nodes one to one, or ""."""

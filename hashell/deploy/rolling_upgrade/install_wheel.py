@@ -11,6 +11,7 @@ import shlex
 import signal
 import sys
 import zipfile
+import zlib
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
@@ -19,7 +20,9 @@ from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.rolling_upgrade import stack_control
 from hashell.deploy.rolling_upgrade.stack_control import HASHELL, Stack
 from hashell.distribution import format_upgrade
+from hashell.model.text.input_limits import InputTooLarge, format_size
 from hashell.stack.launcher import python_command
+from hashell.stack.limited_reads import read_file
 
 _SECONDS = 600.0
 FILES = "find hashell -name '*.py' | LC_ALL=C sort | xargs sha256sum"
@@ -31,6 +34,7 @@ site=$("$python" -P -c 'import hashell, os; print(os.path.dirname(os.path.dirnam
 cd "$site" || exit 9
 """
 # pip must not write to a directory owned by system packages.
+_MAX_BYTES = 128 << 20
 _NOT_PACKAGED = 'case "$site" in /usr/lib*) exit 9;; esac\n'
 
 
@@ -38,9 +42,11 @@ def wheel_digest(wheel: Path) -> str:
     """Return a checksum of a wheel's Python files, for comparison with an installation. Raises HashellError."""
     try:
         with zipfile.ZipFile(wheel) as archive:
+            if max(wheel.stat().st_size, sum(each.file_size for each in archive.infolist())) > _MAX_BYTES:
+                raise InputTooLarge(format_size(_MAX_BYTES))
             names = sorted(name for name in archive.namelist() if name.startswith("hashell/") and name.endswith(".py"))
             lines = [f"{hashlib.sha256(archive.read(name)).hexdigest()}  {name}\n" for name in names]
-    except (OSError, zipfile.BadZipFile) as error:
+    except (OSError, zipfile.BadZipFile, zlib.error) as error:
         raise failed(
             f"{wheel} is not a valid wheel: {error}",
             "specify a hashell wheel or source checkout",
@@ -100,7 +106,7 @@ class InstallWheel:
     def prepare(self, host: Host, _tell: ProgressCallback) -> None:
         """Prepare a host for an upgrade: copy the wheel to it, back up hashell, and do a pip dry run."""
         path, kept = self._wheel_path(host), shlex.quote(str(self._backup_path(host)))
-        host.write(path, self._wheel.read_bytes())
+        host.write(path, read_file(self._wheel, _MAX_BYTES))
         self._run_checked(
             host,
             f"! systemctl is-active --quiet hashelld || {{ tar -czf {kept}.part hashell hashell-*.dist-info && "

@@ -5,12 +5,18 @@ from __future__ import annotations
 import codecs
 import re
 
+NOT_TEXT = "it is not UTF-8 text"
 _QUOTED_VALUE_OR_CR = re.compile(r'(="[^"\n]*")(?!\S)|\r')
 
 
 def encode_text(text: str) -> bytes:
     """Encode as UTF-8, restoring the bytes that `decode_text` could not decode."""
     return text.encode("utf-8", "surrogateescape")
+
+
+def decode_value(data: bytes) -> str:
+    """Decode UTF-8, UTF-16 or UTF-32 and drop a byte order mark, but change nothing else. Raises UnicodeError."""
+    return data.decode(_detect_encoding(data)).removeprefix("\ufeff")
 
 
 def decode_text(data: bytes) -> str:

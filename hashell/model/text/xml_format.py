@@ -131,6 +131,24 @@ def decompress_cib(data: bytes) -> bytes:
         raise ValueError(str(error)) from None
 
 
+def parse_document(data: bytes) -> etree._Element:
+    """Parse the XML that a user supplied, which may be compressed, within the limits on input.
+
+    Raises OSError (InputTooLarge), ValueError or lxml.etree.XMLSyntaxError.
+    """
+    from hashell.model.cib.limits import LEVELS, MESSAGE_LEVELS, is_too_deep
+    from hashell.model.text.input_limits import MAX_ELEMENT_ATTRIBUTES, InputTooLarge, check_markup
+
+    data = decompress_cib(data)
+    check_markup(data)
+    root = parse(data)
+    if is_too_deep(root, MESSAGE_LEVELS):  # the validation of a CIB enforces the exact limit
+        raise InputTooLarge(f"{LEVELS} levels of nested elements")
+    if root.xpath(f"boolean(descendant-or-self::*/@*[{MAX_ELEMENT_ATTRIBUTES + 1}])"):  # lookups are linear in them
+        raise InputTooLarge(f"{MAX_ELEMENT_ATTRIBUTES:,} attributes of an element")
+    return root
+
+
 def parse(data: str | bytes) -> etree._Element:
     """Parse one document, with no network, no entities and white space between elements dropped.
 

@@ -8,12 +8,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 
+from hashell.model.text.input_limits import MAX_NESTING, MAX_SECTIONS, InputTooLarge, check_lines
 from hashell.model.values.scalars import integer
 from hashell.model.votes import Votes
 from hashell.stack.corosyncconf.line_syntax import Kind, read_line
 from hashell.stack.corosyncconf.timing import default_consensus
 
 MAX_LINKS = 8
+_MAX_PATH = 1024
 
 
 @dataclass
@@ -39,13 +41,18 @@ class CorosyncText:
         return "\n".join(self.lines) + "\n"
 
     def sections(self) -> list[Section]:
-        """Return all sections of the corosync.conf text, including nested ones, in the order in which they begin."""
+        """Return all sections of the corosync.conf text, including nested ones, in the order in which they begin.
+
+        The list ends where the text exceeds a limit, which `check_sections` reports.
+        """
         found: list[Section] = []
         open_: list[Section] = []
         for number, raw in enumerate(self.lines):
             kind, name, value = read_line(raw)
             if kind is Kind.SECTION:
                 path = ".".join([*(s.path for s in open_[-1:]), name])
+                if len(path) > _MAX_PATH or len(found) > MAX_SECTIONS:
+                    break
                 open_.append(Section(path, number))
                 found.append(open_[-1])
             elif kind is Kind.END and open_:
@@ -141,6 +148,26 @@ class CorosyncText:
     def is_open(self) -> bool:
         """Return whether the cluster accepts unauthenticated packets from its network."""
         return is_open(*(self.value(f"totem.{key}") for key in ("transport", "secauth", "crypto_hash")))
+
+
+def check_sections(conf: str) -> str:
+    """Return a corosync.conf's text unchanged. Raises InputTooLarge if it has too many lines or sections."""
+    check_lines(conf)
+    count = 0
+    lengths: list[int] = []  # of the open sections' names
+    for kind, name, _ in map(read_line, conf.split("\n")):
+        if kind is Kind.END and lengths:
+            lengths.pop()
+        elif kind is Kind.SECTION:
+            count += 1
+            lengths.append(len(name) + 1)
+            if len(lengths) > MAX_NESTING:
+                raise InputTooLarge(f"{MAX_NESTING} levels of nested sections")
+            if count > MAX_SECTIONS:
+                raise InputTooLarge(f"{MAX_SECTIONS:,} sections")
+            if sum(lengths) > _MAX_PATH:
+                raise InputTooLarge(f"{_MAX_PATH:,} characters in a section's path")
+    return conf
 
 
 def is_open(transport: str, secauth: str, digest: str) -> bool:

@@ -19,7 +19,7 @@ from hashell.stack.corosyncconf.diagnostics import ConfRule, ConfUnreadable, Rin
 from hashell.stack.corosyncconf.links import crypto_names, link_numbers
 from hashell.stack.corosyncconf.nodes import ConfNode, find_local, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf, printable
-from hashell.stack.limited_reads import read_text
+from hashell.stack.limited_reads import read_file, read_text
 from hashell.stack.membership.effective_config import EffectiveConfig, build_effective_config, find_short_timeouts
 from hashell.stack.membership.ipc.service_factory import local_services
 from hashell.stack.membership.latency_history import LatencyHistory
@@ -91,7 +91,7 @@ def read_key(settings: NodeSettings, conf: Conf) -> bytes:
         return (
             check_key(inline.encode(errors="surrogateescape"), "totem.key")
             if inline
-            else check_key(path.read_bytes(), str(path))
+            else check_key(read_file(path), str(path))
         )
     except OSError as error:
         problem = f"Could not open {path}: {error.strerror}"

@@ -16,6 +16,7 @@ from pathlib import Path
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, pkcs12
 
 from hashell.linuxcalls import open_memory
+from hashell.stack.limited_reads import read_file
 
 FOLDER = Path("/etc/corosync/qdevice/net")
 #: Both below FOLDER.
@@ -47,11 +48,11 @@ def tls_context(folder: Path) -> ssl.SSLContext:
 
 def _from_bundle(path: Path) -> ssl.SSLContext:
     password = path.parent / _PASSWORD
-    words = password.read_bytes().strip() if password.exists() else b""
+    words = read_file(password).strip() if password.exists() else b""
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", UserWarning)  # Corosync's tools write BER, which causes a warning
         try:
-            key, own, others = pkcs12.load_key_and_certificates(path.read_bytes(), words)
+            key, own, others = pkcs12.load_key_and_certificates(read_file(path), words)
         except ValueError as error:
             raise ValueError(f"{path}: {error}") from None
     if key is None or own is None or not others:

@@ -8,6 +8,7 @@ from typing import ClassVar
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack.limited_reads import read_settings_text
 
 
 class BadSettings(Diagnostic):
@@ -23,7 +24,7 @@ class BadSettings(Diagnostic):
 def read_settings(path: Path) -> NodeSettings:
     """Read node settings from a JSON file. Raises HashellError."""
     try:
-        return NodeSettings.from_json(path.read_text())
-    except (OSError, ValueError, TypeError) as error:
+        return NodeSettings.from_json(read_settings_text(path))
+    except (OSError, ValueError, TypeError, RecursionError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         raise HashellError(BadSettings(path=str(path), reason=reason)) from None

@@ -14,6 +14,7 @@ from typing import ClassVar
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack.limited_reads import read_file
 from hashell.stack.supervisor.node_lock import SUPERVISOR, AlreadyRunning, lock_holder, process_facts
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.watchdog import sbd
@@ -153,7 +154,7 @@ def check_not_running(settings: NodeSettings) -> None:
 def check_configuration(settings: NodeSettings) -> None:
     """Raise HashellError if corosync.conf is unreadable. The membership daemon validates its contents."""
     try:
-        settings.corosync_conf.read_bytes()
+        read_file(settings.corosync_conf)
     except OSError as error:
         raise HashellError(
             NoConfiguration(path=str(settings.corosync_conf), reason=error.strerror or str(error))

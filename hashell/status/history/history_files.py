@@ -12,10 +12,12 @@ from lxml import etree
 from hashell.client.diagnostics import UnreadableFile, failed
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.xml_format import decompress_cib, parse
+from hashell.model.text.input_limits import MAX_XML_BYTES
+from hashell.model.text.xml_format import parse_document
 from hashell.model.values import regular_expressions
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
+from hashell.stack.limited_reads import read_file, read_settings_text
 from hashell.status.history.archives import Extraction
 from hashell.status.history.cache import ensure_cached_dir
 from hashell.status.history.collector import read_log_tail
@@ -217,8 +219,8 @@ def _offset(logs: list[tuple[Path, str]]) -> float | None:
     """Return a node's UTC offset in seconds from the report's metadata or its journal, or None."""
     for path, text in logs:
         try:
-            return float(json.loads((path.parent / "collected.json").read_bytes())["offset"])
-        except (OSError, ValueError, KeyError, TypeError):
+            return float(json.loads(read_settings_text(path.parent / "collected.json"))["offset"])
+        except (OSError, ValueError, KeyError, TypeError, RecursionError):
             if path.name.startswith("journal") and (found := offset_in(text)) is not None:
                 return found
     return None
@@ -227,7 +229,7 @@ def _offset(logs: list[tuple[Path, str]]) -> float | None:
 def read_input(path: Path) -> etree._Element:
     """Read the CIB from a saved scheduler input. Raises HashellError (UnreadableFile)."""
     try:
-        root = parse(decompress_cib(path.read_bytes()))
+        root = parse_document(read_file(path, MAX_XML_BYTES))
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         raise HashellError(UnreadableFile(path=str(path), reason=reason)) from None

@@ -21,7 +21,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
-from hashell.model.text.xml_format import parse
+from hashell.model.text.xml_format import parse_document
 from hashell.model.values.scalars import integer
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.history.archives import DAMAGE, Extraction, is_archive, is_nested_report, open_decompressed
@@ -69,7 +69,7 @@ def read_cib(path: Path) -> etree._Element | None:
 
 
 def _parse_cib(data: bytes | str) -> etree._Element | None:
-    root = parse(data if isinstance(data, bytes) else data.strip().encode())
+    root = parse_document(data if isinstance(data, bytes) else data.strip().encode())
     return root if root.tag == "cib" else None
 
 
@@ -135,7 +135,7 @@ class Place:
                 elif name == "uname -a" and len(body.split()) > 1:
                     self.settings["hostname"] = body.split()[1]
                 elif name == "cib.xml" or name.startswith("cibadmin -Q"):
-                    with suppress(etree.XMLSyntaxError):
+                    with suppress(*DAMAGE, etree.XMLSyntaxError):
                         self.cibs += [cib for cib in (_parse_cib(body),) if cib is not None]
 
     @property

@@ -38,7 +38,7 @@ def find_clock(
     if len(inferred) > 1 and not any(offset for _, offset in stated):
         stated = []  # an export in UTC says nothing about the logs in local time
     current = []  # the offset when the report was collected
-    with suppress(ValueError, KeyError, TypeError, AttributeError):
+    with suppress(ValueError, KeyError, TypeError, AttributeError, RecursionError):
         about = json.loads(settings.get("collected.json", ""))
         current = [(float(about.get("now", 0)), float(about["offset"]))]
     if not current and (zone := _DATE_ZONE.search(settings.get("date", ""))):

@@ -41,9 +41,20 @@ def test_wrong_password_is_one_problem_that_does_not_show_it(tmp_path, port):
     assert "hunter2" not in str(problem)
 
 
-@pytest.mark.parametrize("content", [None, b"", b"one\ntwo\n"])
+@pytest.mark.parametrize("content", [None, b"", b"one\ntwo\n", "Grüße1".encode("latin-1"), b"abc\0"])
 def test_unusable_password_file_is_refused(tmp_path, content):
     assert list_reasons(inspect_pair(tmp_path, content)) == ["cannot-read"]
+
+
+def test_endless_password_file_is_refused_with_the_limit(tmp_path):
+    (found,) = inspect_pair(tmp_path, None, password_file="/dev/zero").check()
+    assert "/dev/zero" in found.message and "64 KiB" in found.message
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_password_file_is_found_in_the_home_directory(tmp_path, monkeypatch, encoding):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    assert inspect_pair(tmp_path, "Grüße1\r\n".encode(encoding), password_file="~/password").password == "Grüße1"
 
 
 @pytest.mark.parametrize(

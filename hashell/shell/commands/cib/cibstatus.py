@@ -17,13 +17,15 @@ from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
 from hashell.model.query import CibQuery
-from hashell.model.text.xml_format import parse, pretty
+from hashell.model.text.input_limits import MAX_XML_BYTES
+from hashell.model.text.xml_format import parse_document, pretty
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.shadows import with_live_status
 from hashell.shell.command_definitions.cibstatus import OPERATIONS, PREVIEW_WORDS, RESULTS, STATUSES
 from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+from hashell.stack.limited_reads import read_file
 from hashell.status.history.history_files import read_input
 from hashell.status.simulation.trial_status import TrialStatus
 
@@ -71,7 +73,7 @@ def save(session: Session, words: list[str]) -> None:
             reason="no-such-file",
         )
     try:
-        there = parse(path.read_bytes()) if path.exists() else None
+        there = parse_document(read_file(path, MAX_XML_BYTES)) if path.exists() else None
     except (OSError, ValueError, etree.XMLSyntaxError):
         there = None
     whole = there is not None and there.tag == "cib" and there.find("configuration") is not None

@@ -14,8 +14,13 @@ from hashell.deploy.corosync.conf_updates import check_current
 from hashell.deploy.node_files import install_file, read_files
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.text.input_limits import InputTooLarge
 from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
+from hashell.stack.limited_reads import read_file
+
+#: A copied or compared file passes through memory several times.
+_MAX_BYTES = 128 << 20
 
 
 def run(session: Session, words: list[str]) -> ExitCode:
@@ -56,9 +61,10 @@ def copy(session: Session, words: list[str]) -> None:
     """Copy a local file, with its owner and mode, to the same path on the named nodes, or on all other nodes."""
     path = Path(words[0]).absolute()
     try:
-        path.open("rb").close()
+        read_file(path, _MAX_BYTES)
     except OSError as error:
-        raise failed(f"{path}: {error.strerror}", reason="cannot-read") from None
+        hint = "copy it with scp" if isinstance(error, InputTooLarge) else ""
+        raise failed(f"{path}: {error.strerror}", hint, reason="cannot-read") from None
     others = _other_hosts(session, words[1:], "copy to")
     ring = others[0].settings
     if path.resolve() in (ring.corosync_conf.resolve(), ring.authkey.resolve()) and not session.options.force:
@@ -77,7 +83,7 @@ def diff(session: Session, words: Arguments) -> None:
     hosts = chosen_hosts(session.environ(), names)
     if names and not words.has("--checksum") and not any(h.local for h in hosts):
         hosts = [*(h for h in chosen_hosts(session.environ(), []) if h.local), *hosts]
-    texts = {h.name: h.read(path) for h in hosts}
+    texts = {h.name: h.read(path, _MAX_BYTES) for h in hosts}
     print_differences(session, str(path), texts, next(iter(texts.items())), checksum=words.has("--checksum"))
 
 

@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.authoring.declarative_config.secret_masking import restore_secrets
 from hashell.authoring.input_files import read_source, read_source_bytes
-from hashell.client.diagnostics import Note, Warned, failed
+from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.legacy_syntax import convert_legacy
 from hashell.grammar.edit.statements import Mode, apply_statements
@@ -20,7 +20,7 @@ from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
-from hashell.model.text.xml_format import parse
+from hashell.model.text.xml_format import parse_document
 from hashell.operations.deletions import WouldInterrupt, refuse_deleting_running, refuse_empty_input
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.script_files import refuse_script
@@ -185,7 +185,9 @@ def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Eleme
 def xml_statements(text: str | bytes, path: str) -> list[Statement]:
     """Convert the objects in a CIB document to statements. Raises HashellError."""
     try:
-        root = parse(text)
+        root = parse_document(text.encode() if isinstance(text, str) else text)
+    except OSError as error:
+        raise HashellError(UnreadableFile(path=path, reason=str(error))) from None
     except (etree.XMLSyntaxError, ValueError) as error:
         raise failed(f"{path}: not well-formed XML: {error}", reason="invalid-file") from None
     configuration = root.find("configuration")

@@ -16,6 +16,7 @@ from hashell.shell.commands.configure.load_command import apply_loaded
 from hashell.shell.commands.script.wizards import parse_assignments
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
+from hashell.stack.limited_reads import read_settings_text
 
 
 def template_directory() -> Path:
@@ -122,14 +123,21 @@ def _selected_name(session: Session, words: list[str]) -> str:
     return name
 
 
+def _read(path: Path) -> str:
+    try:
+        return read_settings_text(path)
+    except OSError as error:
+        raise failed(f"{path}: {error.strerror}", f"template edit {path.name}", reason="invalid-file") from None
+
+
 def generate(name: str) -> str:
     """Return the configuration statements that a template generates. Raises HashellError."""
     parser = configparser.ConfigParser(interpolation=None)
     parser.optionxform = str  # type: ignore[assignment,method-assign]
     path = _path(name)
     try:
-        parser.read(path, encoding="utf-8")
-    except (configparser.Error, UnicodeDecodeError, OSError) as error:
+        parser.read_string(_read(path), str(path))
+    except configparser.Error as error:
         raise failed(f"{path}: {str(error).splitlines()[0]}", f"template edit {name}", reason="invalid-file") from None
     if not parser.sections():
         raise failed(
@@ -152,7 +160,7 @@ def load(session: Session, words: list[str]) -> None:
     if not words:
         session.template = ""
         return
-    session.out(_path(words[0]).read_text(encoding="utf-8", errors="replace").rstrip("\n"))
+    session.out(_read(_path(words[0])).rstrip("\n"))
     session.template = words[0]
 
 

@@ -15,6 +15,7 @@ from hashell.client.diagnostics import failed
 from hashell.shell.commands.history_logs import fetch_live_records, note_session_only, session_records
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
+from hashell.stack.limited_reads import read_settings_text
 from hashell.status.history.history_files import Records, stored_records
 from hashell.status.history.live_records import LiveRecords
 
@@ -123,12 +124,12 @@ def _copy_files(found: Records, path: Path) -> None:
 
 def _load(path: Path) -> Records:
     try:
-        values = json.loads((path / "session.json").read_text(encoding="utf-8"))
+        values = json.loads(read_settings_text(path / "session.json"))
         found = stored_records(Path(values["source"]))
         found.start = float(values["start"])
         found.end = float("inf") if values["end"] is None else float(values["end"])
         found.exclude, found.detail = [str(e) for e in values["exclude"]], int(values.get("detail", 0))
-    except (OSError, ValueError, KeyError, TypeError) as error:
+    except (OSError, ValueError, KeyError, TypeError, RecursionError) as error:
         raise failed(
             f"{path} is not a session that can be loaded: {error}",
             f"to delete the saved session: history session delete {path.name}",

@@ -14,6 +14,7 @@ from hashell.shell.command_definitions.cibstatus import PREVIEW_WORDS
 from hashell.shell.commands.cib.cibstatus import print_scores
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
+from hashell.stack.limited_reads import read_file
 from hashell.status.history.history_files import PeInput, Records, read_input
 from hashell.status.history.transition_log import TransitionLog, find_start, is_step, tags
 
@@ -124,7 +125,7 @@ def _show_dot(session: Session, one: PeInput) -> None:
     """Print the transition's dot file from the report, or compute the graph if there is none."""
     beside = one.path.with_name(f"{one.name}.dot")
     try:
-        session.out(beside.read_text(encoding="utf-8", errors="replace").rstrip("\n"))
+        session.out(read_file(beside).decode(errors="replace").rstrip("\n"))
     except OSError:
         session.out(_dot(one).rstrip("\n"))
 

@@ -10,6 +10,7 @@ from hashell.authoring.wizards import Wizard, load_wizard, wizard_names
 from hashell.client.diagnostics import failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.text.input_limits import MAX_NESTING
 from hashell.shell.commands.script import wizards
 from hashell.shell.session import Session
 
@@ -32,7 +33,7 @@ def _answer(session: Session, request: str) -> ExitCode:
     """
     try:
         verb, *rest = json.loads(request)
-    except ValueError as error:
+    except (ValueError, RecursionError) as error:
         raise failed(f"the request is not a JSON array: {error}", _USAGE, reason="invalid-request") from None
     if verb == "list" and not rest:
         for name in wizard_names():
@@ -85,6 +86,8 @@ def _flatten(values: dict[str, Any], before: str = "") -> dict[str, str]:
     """Flatten nested wizard parameters into one dictionary with colon-separated keys, such as `virtual-ip:ip`."""
     found: dict[str, str] = {}
     for name, value in values.items():
+        if isinstance(value, dict) and before.count(":") >= MAX_NESTING:
+            raise failed(f"the request is nested more than {MAX_NESTING} levels deep", _USAGE, reason="invalid-request")
         if isinstance(value, dict):
             found.update(_flatten(value, f"{before}{name}:"))
         else:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import glob
 import re
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from hashell.authoring.input_files import URL_SCHEMES, read_source
@@ -19,7 +21,7 @@ def translate(session: Session, words: list[str]) -> None:
     """Print the crm statements equivalent to the keepalived configurations `[NODE=]FILE…`."""
     sources = [(found[1], found[2]) if (found := _NODE_AND_FILE.fullmatch(word)) else ("", word) for word in words]
     nodes = [node for node, _ in sources]
-    preprocessors = {node or path: Preprocessor(node, nodes, _read_includes) for node, path in sources}
+    preprocessors = {node or path: Preprocessor(node, nodes, _find_includes) for node, path in sources}
     files: dict[str, list[Item]] = {}
     for node, path in sources:
         items = read(read_source(path, MAX_SIZE), "(stdin)" if path == "-" else path, preprocessors[node or path])
@@ -29,8 +31,8 @@ def translate(session: Session, words: list[str]) -> None:
     session.tell(*(remark for one in preprocessors.values() for remark in one.remarks), *translation.remarks)
 
 
-def _read_includes(pattern: str, parent: str) -> list[tuple[str, str]]:
-    """Return (path, text) for each file that an `include` pattern in keepalived.conf matches.
+def _find_includes(pattern: str, parent: str) -> list[tuple[str, Callable[[], str]]]:
+    """Return the path and a reader for each file that an `include` pattern in keepalived.conf matches.
 
     The pattern is relative to the including file. A configuration loaded from a URL may not include local files.
     """
@@ -38,4 +40,4 @@ def _read_includes(pattern: str, parent: str) -> list[tuple[str, str]]:
         return []
     directory = Path(parent).parent
     paths = [directory / name for name in sorted(glob.glob(pattern, root_dir=directory))]
-    return [(str(path), read_source(str(path), MAX_SIZE)) for path in paths if path.is_file()]
+    return [(str(path), partial(read_source, str(path), MAX_SIZE)) for path in paths if path.is_file()]

@@ -10,6 +10,7 @@ from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.stack.limited_reads import read_file
 
 DEFAULT_KEY = Path("/etc/pacemaker/authkey")
 # The environment variable that overrides the key's path.
@@ -77,7 +78,7 @@ def read_credentials(environment: Mapping[str, str], key: Path = DEFAULT_KEY) ->
         return Credentials(certificates=certificates, priorities=priorities)
     path = Path(environment.get(KEY) or key)
     try:
-        content = path.read_bytes()
+        content = read_file(path)
     except OSError as error:
         raise HashellError(RemoteKeyUnusable(path=str(path), reason=error.strerror or str(error))) from None
     if not content:

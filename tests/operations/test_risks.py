@@ -123,8 +123,8 @@ def test_the_monitor_warns_that_the_end_of_maintenance_could_start_a_resource_tw
         {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down"}
     )
     [risk] = (risk for risk in risks_of(action, cib) if risk.harm is Harm.DUPLICATE)
-    assert risk.message in forecast(action, cib)
-    assert risk.message in describe_risks(cib, action.predict(cib), None)
+    assert risk.as_question() in forecast(action, cib)
+    assert risk.as_question() in describe_risks(cib, action.predict(cib), None)
 
 
 @pytest.mark.parametrize(

@@ -37,8 +37,21 @@ def test_library_has_the_common_wizards() -> None:
     } <= set(wizard_names())
 
 
+def enable_fencing(hashell: Hashell) -> None:
+    fencing = "primitive power stonith:fence_embedded\nproperty stonith-enabled=true\n"
+    assert hashell("-F", "configure", "load", "update", "-", stdin=fencing).code == 0
+
+
+def test_wizard_for_data_is_refused_without_fencing(hashell: Hashell, cib_file: Path) -> None:
+    before = cib_file.read_text()
+    assert hashell("-F", "script", "run", "filesystem", *required("filesystem")).code == 11
+    assert cib_file.read_text() == before
+
+
 @pytest.mark.parametrize("name", wizard_names())
 def test_every_script_runs(hashell: Hashell, cib_file: Path, name: str) -> None:
+    """With fencing, no wizard needs a risk to be accepted."""
+    enable_fencing(hashell)
     if name == "connectivity":
         hashell("configure", "primitive", "vip", "Dummy")
     before = cib_file.read_text()
@@ -118,6 +131,7 @@ def test_template_is_created_applied_and_deleted(hashell: Hashell, tmp_path: Pat
     assert missing.code == 1 and "for directory" in missing.err
     path.write_text(path.read_text().replace("directory =", "directory = /srv"))
     assert 'directory="/srv"' in hashell("configure", "template", "show", "intra").out
+    enable_fencing(hashell)
     result = hashell("configure", stdin="template apply update intra\ncommit\nshow\n")
     assert result.code == 0 and "primitive vip" in result.out and "primitive fs" in result.out, result.err
     assert hashell("configure", "template", "new", "intra", "virtual-ip").code == 1

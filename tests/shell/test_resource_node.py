@@ -23,7 +23,7 @@ SETUP = "primitive a ocf:pacemaker:Dummy\nprimitive s ocf:pacemaker:Stateful\ncl
 
 @pytest.fixture(autouse=True)
 def objects(hashell: Hashell) -> None:
-    assert hashell("configure", stdin=SETUP).code == 0
+    assert hashell("--accept-risk=unfenced-data", "configure", stdin=SETUP).code == 0
 
 
 @pytest.mark.parametrize(

@@ -93,7 +93,7 @@ class Context(ABC):
 
     def confirm_quorum(self) -> None:
         """Raise HashellError if there is no quorum, unless the user accepts that."""
-        self.confirm_risks(self.find_quorum_risks())
+        self.confirm_risks(self.list_unaccepted(self.find_quorum_risks()))  # the change itself reports a warning
 
     def find_quorum_risks(self) -> list[Risk]:
         """Return the risk of changing the CIB without quorum, if there is none. Raises HashellError."""

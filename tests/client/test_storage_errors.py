@@ -18,9 +18,10 @@ from hashell.client.storage_errors import ChangeNotStored, find_storage_failure
 from hashell.grammar.tokenizer import logical_lines
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.text.xml_format import parse
 from hashell.shell.dispatch import run_line, run_reporting_errors
-from hashell.shell.session import Session
+from hashell.shell.session import Options, Session
 from hashell.stack.cib.storage import CibDirectory
 from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.board_builder import build_board
@@ -55,9 +56,11 @@ def adding(name: str):
     return lambda cib: cib.root.find("configuration/resources").append(parse(DUMMY.format(name)))
 
 
-async def run_two_steps(cluster: LiveCluster, *, terminal: bool = False) -> tuple[ExitCode, list[str]]:
+async def run_two_steps(
+    cluster: LiveCluster, *, terminal: bool = False, accepted=(Hazard.NO_QUORUM,)
+) -> tuple[ExitCode, list[str]]:
     """Run a command that makes two changes. Return its exit code and the resources afterwards."""
-    session = Session(interactive=terminal)
+    session = Session(Options(accepted=frozenset(accepted)), interactive=terminal)
     session.connection.place, session.connection.purpose = lambda: cluster.source, "test"
 
     def work() -> ExitCode:
@@ -70,7 +73,9 @@ async def run_two_steps(cluster: LiveCluster, *, terminal: bool = False) -> tupl
     return code, (await cluster.newest()).xpath("//primitive/@id")
 
 
-async def test_script_without_quorum_gets_one_warning(cluster, capsys):
+async def test_script_without_quorum_must_accept_that(cluster, capsys):
+    assert await run_two_steps(cluster, accepted=()) == (ExitCode.REFUSED, [])
+    capsys.readouterr()
     assert await run_two_steps(cluster) == (ExitCode.OK, ["a", "b"])
     assert capsys.readouterr().err.count("no quorum") == 1
 
@@ -79,7 +84,7 @@ async def test_script_without_quorum_gets_one_warning(cluster, capsys):
 async def test_terminal_without_quorum_is_asked_once(cluster, monkeypatch, answer, resources):
     answers = [answer]
     monkeypatch.setattr("builtins.input", lambda _question: answers.pop())
-    assert (await run_two_steps(cluster, terminal=True))[1] == resources and not answers
+    assert (await run_two_steps(cluster, terminal=True, accepted=()))[1] == resources and not answers
 
 
 @pytest.mark.usefixtures("full_disk")
@@ -100,7 +105,7 @@ async def test_unstored_change_raises_but_counts_as_made(cluster):
 @pytest.mark.parametrize("line", ["resource stop a", "configure property stonith-enabled=false"])
 async def test_repeating_an_unstored_change_fails_again(cluster, line):
     await run_two_steps(cluster)
-    session = Session()
+    session = Session(Options(accepted=frozenset([Hazard.NO_QUORUM])))
     session.connection.place = lambda: cluster.source
     lines = logical_lines(f"{line}\n{line}\nconfigure commit\nconfigure show")
     codes = [await asyncio.to_thread(run_line, session, each) for each in lines]

@@ -21,7 +21,7 @@ from hashell.operations.actions import Action
 from hashell.operations.caller import Caller
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.resulting_cib import cib_after_transition
-from tests.operations.test_commit import AGENTS, FENCING, Site, attributes, prop
+from tests.operations.test_commit import AGENTS, FENCING, OVERRIDE, Site, attributes, prop
 from tests.shell.runningcib import let_run
 
 ALL = "node1 node2 node3"
@@ -114,32 +114,34 @@ def test_lifting_a_list_is_an_override_only_if_it_bans_a_replica(site: Site, com
     site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(build_pair("former", "node3")))
     before = site.cib()
     if command.startswith("primitive"):
-        site.load(command)
+        site.run(OVERRIDE, "configure", "load", "update", "-", stdin=command)
     else:
-        site.run(*command.split())
+        site.run(OVERRIDE, *command.split())
     assert [each.code for each in check_overrides(before, site.cib())] == ["H120"] * is_loss
 
 
 def test_the_list_can_be_turned_off_on_the_primitive(site: Site) -> None:
     run_database(site, "node1", "node2")
-    site.load("primitive db ocf:pacemaker:Stateful meta track-replicas=false\n")
+    site.run(OVERRIDE, "resource", "meta", "db", "set", "track-replicas", "false")
     assert list_primaries(site) == ["node2"]
 
 
 def test_the_remedy_of_a_rollback_restores_the_list(site: Site) -> None:
     run_database(site, "node1")
-    assert "node1 has the current data" in site.run("configure", "property", f"{PREFIX}db=node2", "cluster-delay=61s")
+    assert "node1 has the current data" in site.run(
+        OVERRIDE, "configure", "property", f"{PREFIX}db=node2", "cluster-delay=61s"
+    )
     assert read_lists(site.cib()) == {"db": "node2"}
-    site.run("configure", "property", f"{PREFIX}db=node3")
+    site.run(OVERRIDE, "configure", "property", f"{PREFIX}db=node3")
     assert "configure property" in site.run("configure", "rollback")
-    site.run("configure", "property", f"{PREFIX}db=node2")
+    site.run(OVERRIDE, "configure", "property", f"{PREFIX}db=node2")
     assert read_lists(site.cib()) == {"db": "node2"}
     assert len(site.cib().findall(f".//nvpair[@name='{PREFIX}db']")) == 1
 
 
 def test_an_agents_property_is_set_in_its_own_set(site: Site) -> None:
     site.prepare(AGENTS["mariadb"])
-    site.run("configure", "property", "db_REPL_INFO=node1")
+    site.run(OVERRIDE, "configure", "property", "db_REPL_INFO=node1")
     assert list(site.records().values()) == [("mysql_replication", "node1")]
 
 

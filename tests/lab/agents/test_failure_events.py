@@ -57,7 +57,7 @@ class Node:
         events = self._open_log()
         location = f"location home r resource-discovery=exclusive inf: {self.target.name}"
         self.host.write("/root/r.crm", f"primitive r {AGENTS[agent]} op monitor interval=1h timeout=100s\n{location}\n")
-        self.hashell("configure", "load", "update", "/root/r.crm")
+        self.hashell("--accept-risk=unfenced-data", "configure", "load", "update", "/root/r.crm")
         try:
             self.wait_until_watched(events)
             yield

@@ -51,10 +51,10 @@ def test_commands_that_rely_on_the_voters_vote_check_that_it_is_online() -> None
         assert "to change this: maintenance off" in one.run("hashell", "why", "ip").stdout
         one.run("hashell", "node", "status-attr", one.name, "set", "maintenance", "true", check=True)
         wait_for("it to be written", lambda: '"maintenance"' in one.run("cibadmin", "-Q").stdout, 60)
-        one.run("hashell", "maintenance", "off", check=True)
+        one.run("hashell", "--accept-risk=no-quorum", "maintenance", "off", check=True)
         for words in (("ready", one.name), ("status-attr", one.name.upper(), "delete", "maintenance")):
             assert "services would stop" in one.run("hashell", "node", *words).stderr
-        one.run("hashell", "node", "maintenance", one.name, check=True)
+        one.run("hashell", "--accept-risk=no-quorum", "node", "maintenance", one.name, check=True)
         one.run("hashell", "node", "status-attr", one.name, "delete", "maintenance", check=True)
         refused = one.run("hashell", "node", "status-attr", one.name, "set", "maintenance", "false")
         assert "services would stop" in refused.stderr

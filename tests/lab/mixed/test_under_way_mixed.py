@@ -45,7 +45,7 @@ def cluster(action: str) -> tuple[list[Host], Host]:
         host.write("/tmp/only", action)
         host.run("chmod", "755", f"{AGENTS}/Slow", check=True)
     wait_for("three nodes online", lambda: "Online: [ node1 node2 node3 ]" in mon(hosts[0]), 180)
-    load(hosts[-1], CONFIG + SERVICES[action][0])
+    load(hosts[-1], CONFIG + SERVICES[action][0], "--accept-risk=unfenced-data")
     wait_for("a DC of ours", lambda: dc_of(hosts) in hosts[1:], 120)
     dc = dc_of(hosts)
     assert dc is not None

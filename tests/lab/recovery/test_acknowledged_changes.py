@@ -105,7 +105,10 @@ def test_quorate_partition_wins_a_merge(cluster: Cluster) -> None:
     third.run("cibadmin", "--modify", "--xml-text", '<cib epoch="500"/>', check=True)
     is_current = cluster.kinds[3] == OURS and not cluster.has_release
     if is_current:
-        assert "no quorum" in third.run("hashell", "resource", "stop", "db", check=True).stderr
+        assert third.run("hashell", "resource", "stop", "db").returncode == 11
+        assert (
+            "no quorum" in third.run("hashell", "--accept-risk=no-quorum", "resource", "stop", "db", check=True).stderr
+        )
     reconnect(cluster, third)
     assert read_cib(third).xpath("//primitive/@id") == ["db", "kept"]
     assert read_cib(third).xpath("//ticket_state/@granted") == ["false"]

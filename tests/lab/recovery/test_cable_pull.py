@@ -35,9 +35,9 @@ def hosts(lab: None) -> list[Host]:
     return hosts
 
 
-def load(host: Host, text: str) -> None:
+def load(host: Host, text: str, *options: str) -> None:
     host.write("/root/config.crm", text)
-    host.run("hashell", "-F", "configure", "load", "update", "/root/config.crm", check=True, timeout=120)
+    host.run("hashell", "-F", *options, "configure", "load", "update", "/root/config.crm", check=True, timeout=120)
 
 
 @pytest.mark.parametrize("is_dc", [False, True])

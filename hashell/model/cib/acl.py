@@ -112,14 +112,16 @@ def _is_allowed(element: etree._Element, mode: str, flags: Flags, fresh: Flags |
 
 
 def filter_readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._Element | None:
-    """Return a copy of the CIB reduced to the parts that the user may read, or None if there are none."""
+    """Return a copy of the CIB reduced to the parts that the user may read, or None if there are none.
+
+    An unreadable element stays, with only its id, if it contains a readable one.
+    """
     copy = copy_tree(cib)
     flags = _flags(copy, permissions(cib, user, groups))
     for element in [e for e, own in flags.items() if "deny" in own]:
         parent = element.getparent()
-        if parent is None:
-            return None
-        parent.remove(element)
+        if not _purge(element, flags) and parent is not None:
+            parent.remove(element)
     return copy if _purge(copy, flags) else None
 
 
@@ -149,7 +151,7 @@ def may_be_filtered(visible: etree._Element, user: str, groups: Sequence[str]) -
 def _purge(element: etree._Element, flags: Flags) -> bool:
     """Remove the parts of an element that ACLs hide from the user, and return whether anything remains."""
     own = flags.get(element, ())
-    if "read" in own or "write" in own:
+    if own and "deny" not in own:
         return True
     kept = False
     for child in list(element):

@@ -123,3 +123,34 @@ def test_replace_with_identical_content_needs_write_permission():
     """Even an identical replacement increases the CIB's version."""
     assert change("bob", "cib_replace", "<constraints/>", "constraints") == Rc.EACCES
     assert change("ann", "cib_replace", '<primitive id="b" class="ocf" type="D"/>') == 0
+
+
+def read_with(*permissions: tuple[str, str]) -> str:
+    entries = "".join(
+        f'<acl_permission id="n{number}" kind="{kind}" xpath="{xpath}"/>'
+        for number, (kind, xpath) in enumerate(permissions)
+    )
+    cib = parse(CIB.replace(ACLS, f'<acls><acl_target id="eve">{entries}</acl_target></acls>'))
+    visible = acl.filter_readable(cib, "eve", ())
+    return "" if visible is None else compact(visible)
+
+
+@pytest.mark.parametrize("kind", ["read", "write"])
+@pytest.mark.parametrize("denied", ["/cib", "//resources", "//primitive[@id='a']"])
+def test_a_permission_inside_a_denied_element_shows_only_its_own_element(kind, denied):
+    assert read_with(("deny", denied), (kind, "//*[@id='a-role']")) == (
+        '<cib><configuration><resources><primitive id="a"><meta_attributes id="a-m">'
+        '<nvpair id="a-role" name="target-role" value="Started"/></meta_attributes></primitive></resources>'
+        "</configuration></cib>"
+    )
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_the_nearest_permission_decides_in_any_order(step):
+    nested = [("read", "/cib"), ("deny", "//resources"), ("read", "//*[@id='a']"), ("deny", "//*[@id='a-pw']")]
+    text = read_with(*nested[::step])
+    assert "target-role" in text and "enable-acl" in text and "secret" not in text and 'id="b"' not in text
+
+
+def test_deny_beats_read_on_the_same_element():
+    assert read_with(("read", "/cib"), ("deny", "/cib")) == ""

@@ -82,6 +82,22 @@ def _overwrite(path: Path, data: bytes) -> None:
         os.fsync(file.fileno())
 
 
+def make_files_private(directory: Path, *patterns: str) -> None:
+    """Give mode 0600 to the matching files of a directory that others can read, as far as the caller is permitted to.
+
+    Symbolic links are not followed, because the directory may belong to another user.
+    """
+    for path in (each for pattern in patterns for each in directory.glob(pattern)):
+        with contextlib.suppress(OSError):
+            handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
+            try:
+                mode = os.fstat(handle).st_mode
+                if stat.S_ISREG(mode) and mode & (stat.S_IRWXG | stat.S_IRWXO):
+                    os.fchmod(handle, mode & (stat.S_IRUSR | stat.S_IWUSR))
+            finally:
+                os.close(handle)
+
+
 def sync_directory(path: Path) -> None:
     """Wait until the entries of a directory are on the disk. Raises OSError."""
     folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)

@@ -7,6 +7,7 @@ Each series wraps at its maximum, and `SERIES.last` holds the next number. Ident
 from __future__ import annotations
 
 import bz2
+import contextlib
 import logging
 import threading
 import time
@@ -16,8 +17,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
-from hashell.model.cib import acl
+from hashell.atomicfile import make_files_private, write_atomically
 from hashell.model.cib.digest import digest_v1
 from hashell.model.faults import Fault, FaultId
 from hashell.model.text.xml_format import parse, pretty
@@ -30,8 +30,8 @@ _NOT_SAVED = Fault(FaultId.SCHEDULER_INPUT)
 
 #: Files kept by default: -1 all, 0 none.
 DEFAULTS = {"pe-error": -1, "pe-warn": 5000, "pe-input": 4000}
-# An input contains the whole CIB, so the cluster's group must not read it when ACLs are enabled.
-_MODE, _PRIVATE = 0o640, 0o600
+# An input contains the whole CIB with its passwords, which an ACL may hide from the cluster's group now or later.
+_MODE, _COUNTER_MODE = 0o600, 0o640
 # Further inputs are dropped while this much XML is waiting for the disk.
 _QUEUE_BYTES = 16 << 20
 _STALL_SECONDS = 10.0
@@ -107,6 +107,8 @@ class InputStore:
 
     def _write_all(self) -> None:
         self._numbers = {series: self._read_counter(series) for series in DEFAULTS}
+        with contextlib.suppress(OSError):  # Pacemaker and older releases let the group read their inputs
+            make_files_private(self.folder, "pe-*-*.bz2", "pe-*-*.raw")
         while entry := self._wait_for_input():
             try:
                 self._write(entry)
@@ -134,12 +136,9 @@ class InputStore:
             return 0
 
     def _write(self, entry: _Input) -> None:
-        cib = parse(entry.xml)
-        options = cib.find("configuration/crm_config")
-        mode = _PRIVATE if options is not None and acl.is_enabled(options) else _MODE
         self.folder.mkdir(parents=True, exist_ok=True)
-        write_atomically(self.folder / f"{entry.series}.last", str(entry.next_number), mode=_MODE)
-        write_atomically(entry.path, bz2.compress(pretty(cib).encode()), mode=mode)
+        write_atomically(self.folder / f"{entry.series}.last", str(entry.next_number), mode=_COUNTER_MODE)
+        write_atomically(entry.path, bz2.compress(pretty(parse(entry.xml)).encode()), mode=_MODE)
 
 
 def _wrap(number: int, limit: int) -> int:

@@ -13,6 +13,7 @@ import stat
 from pathlib import Path
 from typing import ClassVar
 
+from hashell.atomicfile import make_files_private
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
@@ -50,6 +51,8 @@ def make_node_directories(settings: NodeSettings) -> None:
         (settings.log_dir, True, 0o750),
     ):
         _make_usable(path, mode, owner if shared else (-1, -1))
+    # An administrator or Pacemaker's crm_shadow may have left copies of the CIB that the cluster's group can read.
+    make_files_private(settings.cib_dir, "cib.xml*", "cib*.raw", "cib.auto.*", "shadow.*")
 
 
 def make_remote_directories(settings: NodeSettings) -> None:

@@ -269,12 +269,14 @@ def test_series_wraps_around_and_reuses_an_unchanged_input(tmp_path: Path) -> No
     assert saved(again, cibs[0], "pe-input", -1).endswith("pe-input-1.bz2")
 
 
-def test_inputs_are_not_group_readable_when_acls_are_enabled(tmp_path: Path) -> None:
-    store = InputStore(tmp_path)
-    for value, mode in (("false", 0o640), ("true", 0o600), ("false", 0o640)):
-        options = f'<cluster_property_set><nvpair name="enable-acl" value="{value}"/></cluster_property_set>'
-        cib = etree.fromstring(f"<cib><configuration><crm_config>{options}</crm_config></configuration></cib>")
-        assert Path(saved(store, cib, "pe-input", 1)).stat().st_mode & 0o777 == mode
+def test_new_and_existing_inputs_are_private(tmp_path: Path) -> None:
+    older, other = tmp_path / "pe-warn-7.bz2", tmp_path / "other"
+    for path in (older, other):
+        path.touch()
+        path.chmod(0o644)
+    (tmp_path / "pe-warn-8.bz2").symlink_to(other)
+    new = Path(saved(InputStore(tmp_path), etree.Element("cib"), "pe-input", 1))
+    assert [path.stat().st_mode & 0o777 for path in (new, older, other)] == [0o600, 0o600, 0o644]
 
 
 def test_unwritable_directory_is_not_an_error(tmp_path: Path) -> None:

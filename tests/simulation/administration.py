@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from copy import deepcopy
 from functools import partial
 from tempfile import NamedTemporaryFile
 
 from lxml import etree
 
+from hashell.authoring.record_keeping import keep_records
 from hashell.grammar.configuration import Configuration
 from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.operations.harm import Harm
+from hashell.stack.wire.cib import messages
 from hashell.status.why.remedies import Remedy, parse_remedy
 from tests.simulation.choices import step
 from tests.simulation.operations import Operator, heed
@@ -43,12 +46,28 @@ class Administrator(Operator):
         if method in ("apply", "prune"):
             yield from terminal.apply(text, prune=method == "prune")
             return
+        if method == "cibadmin":
+            yield from self._replace_configuration(export, session)
+            return
         # Besides the hosts' files, `cluster restore` does this to a running cluster.
         if method == "restore":
             method, text = "xml replace", etree.tostring(export, encoding="unicode")
         with NamedTemporaryFile("w", encoding="utf-8") as file:
             print(text, file=file, flush=True)
             yield from terminal.type(f"configure load {method} {file.name}")
+
+    def _replace_configuration(self, export: etree._Element, session: Session) -> Waits:
+        """Send an export as Pacemaker's `cibadmin --replace` does, which leaves the data records to the CIB manager.
+
+        That tool does not stop resources in order before it deletes them, so the user does not use it for that.
+        """
+        current, replaced = session.read(), session.read()
+        if not set(current.xpath("//primitive/@id")) <= set(export.xpath("//primitive/@id")):
+            return
+        replaced.replace(replaced.find("configuration"), deepcopy(export.find("configuration")))
+        self._announce("load_export", current, keep_records(current, replaced).root)
+        request = messages.command("cib_replace", section="configuration", data=export.find("configuration"))
+        yield self._cluster.ask_cib(session.node.id, request).answers.__len__, 30.0
 
     @step("hits through", site=COMBINED)
     def revert(self) -> None:

@@ -35,7 +35,7 @@ FENCING_SETUPS = (
     *("controller", "hypervisor", "isolating", "crosslink"),
 )
 REPLICATIONS = ("pgsql", "drbd")
-EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore")
+EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore", "cibadmin")
 FENCE_DELAYS = ("base", "random", "favourite")
 DEVICE_FLAWS = (
     *("slow", "stateless", "hung_status", "one_session", "cycle", "reset_only", "failing_on", "suspends"),

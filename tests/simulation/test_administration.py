@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.authoring import record_keeping
+from hashell.grammar import record_merge
 from hashell.operations import deletions
 from hashell.operations.commit import Commit
 from hashell.status.why import advice
@@ -55,12 +55,13 @@ def test_a_deletion_right_after_a_refresh_stops_the_resource(replay, monkeypatch
 
 
 @pytest.mark.parametrize(
-    ("agent", "method"), [*(("pgsql", method) for method in EXPORT_METHODS), ("drbd", "replace"), ("drbd", "restore")]
+    ("agent", "method"),
+    [*(("pgsql", each) for each in EXPORT_METHODS), *(("drbd", each) for each in ("replace", "restore", "cibadmin"))],
 )
 def test_an_export_that_overwrites_the_data_records_is_noticed(replay, monkeypatch, agent, method):
     text = OUTDATED.format(agent) + f"operation load_export method={method} through=n2\nserve"
     assert replay(text).cluster.judge.coverage["writes"]
-    monkeypatch.setattr(record_keeping, "_may_differ", lambda *_: False)
+    monkeypatch.setattr(record_merge, "may_differ", lambda *_: False)
     with pytest.raises(Violation, match=r"^seed 0: n2 is promoted without"):
         replay(text)
 

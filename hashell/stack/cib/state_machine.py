@@ -3,7 +3,8 @@
 Design (docs/protocols/daemons.md 2):
 
 - A modifying request is broadcast as it is and applied by every node, the sender too, when it comes back in the
-  group's total order. So all copies stay equal down to attribute order, and no diff ever travels between nodes.
+  group's total order. So all copies stay equal down to attribute order. Only a request that could overwrite the
+  records about data is converted into a patch first (`record_guard.py`).
 - The client's own node replies from its own processing of the broadcast. The reply to a change of the
   configuration or of a ticket waits until the change is safe (`durability.py`).
 - The primary (set by the local controller) requests all digests five seconds after the last change and sends
@@ -67,6 +68,7 @@ from hashell.stack.cib.durability import Durability
 from hashell.stack.cib.effects import ReportCaughtUp
 from hashell.stack.cib.legacy_copies import REPEAT_TIMER, is_chosen_by_dc
 from hashell.stack.cib.local_cib import LocalCib
+from hashell.stack.cib.record_guard import RecordGuard, may_overwrite_records
 from hashell.stack.cib.sync import DIGEST_TIMER, Sync
 from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
@@ -120,6 +122,7 @@ class CibCore:
         self._clients = Clients(self._cib, groups)
         self._durability = Durability(self._cib, self._clients, is_provisional=is_provisional, revocations=revocations)
         self._sync = Sync(self._cib, self._clients, self._durability)
+        self._record_guard = RecordGuard(self._cib, self._clients, self._durability, self._sync.legacy_copies, groups)
         self._list_discarded = list_discarded
         self._measure_stall = measure_stall
         self._clock_text = clock_text
@@ -202,6 +205,8 @@ class CibCore:
         if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
             log = LogLine("error", f"refused {op} from {client.name or client_id}: {reason}")
             return [log, *self._clients.answer(element, Rc.EOPNOTSUPP, None)]
+        if kind.modifies and not self._cib.status and may_overwrite_records(self.document, CibRequest.of(element)):
+            return self._record_guard.send(element)
         if transactions.needs_splitting(self.document, element):
             return self._commit_split_transaction(element)
         host = element.get("cib_host")
@@ -422,6 +427,8 @@ class CibCore:
 
     def _modify(self, element: etree._Element, ours: bool, now: float) -> list[Effect]:
         request = self._sync.transfers.heard(element, RequestContext(self._clock_text(now), groups=self._groups))
+        if ours and (repetition := self._record_guard.handle_delivery(element)) is not None:
+            return repetition
         if self._cib.status and not _replaces_whole_cib(request):
             return self._clients.answer(element, self._cib.status, None) if ours else []
         if request.op == "cib_apply_diff" and self._sync.skip_diff():

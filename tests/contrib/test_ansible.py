@@ -25,7 +25,7 @@ def test_check_mode_diff_refusal_and_idempotence(hashell: Hashell, cib_file: Pat
     new = WEB.replace("fake=1", "fake=2")
     Path("new site.crm").write_text(new)
     allowed = {"content": new, "allow": ["restart"]}
-    disk = {"content": "primitive disk Filesystem params device=/dev/sdb directory=/srv fstype=ext4", "force": True}
+    disk = {"content": "primitive data Filesystem params device=/dev/sdb directory=/srv fstype=ext4", "force": True}
     outcomes = [
         "check.changed and not check.committed",
         "refused.failed and refused.code == 11 and not refused.changed",

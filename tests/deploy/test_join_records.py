@@ -67,7 +67,7 @@ def test_a_joining_voter_takes_the_term_of_a_quorate_cluster(tmp_path, has_quoru
 def test_a_rebuild_trusts_no_list_that_reinstalled_nodes_may_have_shortened(tmp_path, kept, listed):
     old, cib, told = Saved(tmp_path), etree.fromstring(CIB), []
     cib.find("configuration/crm_config").extend(build_list("db", "node3 node1 node2"))
-    session = SimpleNamespace(tell=lambda *diagnostics: told.extend(diagnostics))
+    session = SimpleNamespace(tell=lambda *diagnostics: told.extend(diagnostics), confirm_risks=lambda risks: None)
 
     def store(host, document):
         host.place(host.settings.cib_dir).mkdir(parents=True, exist_ok=True)

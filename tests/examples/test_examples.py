@@ -60,7 +60,7 @@ class Site:
 
     def load(self, name: str) -> None:
         # Sites differ in their fencing devices, so the examples leave them to the reader.
-        self.hashell("configure", "property", "stonith-enabled=false")
+        self.hashell("-F", "configure", "primitive", "fencing", "stonith:fence_embedded")
         self.hashell("-F", "configure", "load", "update", str(EXAMPLES / f"{name}.crm"))
 
     def go_on(self, *events: str) -> dict[str, str]:

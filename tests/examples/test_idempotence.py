@@ -15,7 +15,7 @@ from tests.support.examples import CONFIGURATIONS
 def test_second_apply_changes_nothing(example: Path, tmp_path: Path) -> None:
     site, text = Site(tmp_path, 4), example.read_text()
     with api.connect(file=site.path) as cluster:
-        cluster.apply("property stonith-enabled=false")
+        cluster.apply("primitive fencing stonith:fence_embedded", force=True)
         assert cluster.apply(text, force=True).committed  # this host may lack the agents
         assert not cluster.apply(text).changed
         for events in ([], ["-d", "node1"]):

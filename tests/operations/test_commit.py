@@ -255,7 +255,7 @@ def test_script_with_exported_statements_sets_no_record(site: Site) -> None:
 
 def test_rollback_keeps_the_records(site: Site) -> None:
     site.prepare(AGENTS["pgsql"])
-    site.run("configure", "node", "node2", "attributes", "db-data-status=DISCONNECT", "rack=9")
+    site.run(OVERRIDE, "configure", "node", "node2", "attributes", "db-data-status=DISCONNECT", "rack=9")
     records = site.records()
     site.run("configure", "rollback")
     assert site.records() == records and site.cib().find(".//nvpair[@value='9']") is None

@@ -18,7 +18,10 @@ DISABLED = 'Could not read all datas from controldata file for "/var/lib/postgre
 
 def record(hashell: Hashell, cib_file: Path, *, primary_rc: str = "8", reason: str = DISABLED) -> None:
     """Record a failed probe on node1, a primary on node2 and a standby on node3."""
-    assert hashell("-F", "configure", "load", "update", "examples/postgresql-paf.crm").code == 0
+    assert (
+        hashell("-F", "--accept-risk=unfenced-data", "configure", "load", "update", "examples/postgresql-paf.crm").code
+        == 0
+    )
     let_run(cib_file, **{"db-server": "node2 node3", "db-ip": "node2"})
     tree = etree.parse(cib_file)
     for node, values in {"node1": {"rc-code": "2", "exit-reason": reason}, "node2": {"rc-code": primary_rc}}.items():

@@ -51,7 +51,7 @@ def test_a_new_device_comes_with_the_option(hashell, tmp_path, monkeypatch, agen
         raise failed("the cluster is stopped", reason="cluster-not-running")
 
     statements = f"primitive db {agent}\nclone dbs db meta promotable=true\n"
-    assert hashell("-F", "configure", "load", "update", "-", stdin=statements).code == 0
+    assert hashell("-F", "--accept-risk=unfenced-data", "configure", "load", "update", "-", stdin=statements).code == 0
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     for host in hosts:
         host.settings.corosync_conf.write_text(str(build_conf(2, option=option)))

@@ -31,7 +31,12 @@ def build(hashell, cib_file: Path):
     """Return a function that writes a CIB with the states of node1, the last primary, and of node2 and node3."""
 
     def build(states: str, listed: str = "node1 node2 node3", scores: str = "1001 1000 990") -> etree._Element:
-        assert hashell("-F", "configure", "load", "update", "examples/postgresql-paf.crm").code == 0
+        assert (
+            hashell(
+                "-F", "--accept-risk=unfenced-data", "configure", "load", "update", "examples/postgresql-paf.crm"
+            ).code
+            == 0
+        )
         assert hashell("-F", "configure", "primitive", "power", "stonith:fence_dummy").code == 0
         assert hashell("-F", "configure", "property", "stonith-enabled=true").code == 0
         for number, score in enumerate(scores.split(), 1):

@@ -126,7 +126,9 @@ def database(site: Website) -> Iterator[Website]:
     """A server on every host answers with the host's name; the address is where the database is promoted."""
     for host in site.hosts:
         host.start_unit("nginx")
-    site.load("promotable")
+    # These hosts have no fence device.
+    site.alive().write("/root/promotable.crm", (EXAMPLES / "promotable.crm").read_text())
+    run(site.alive(), "--accept-risk=unfenced-data", "configure", "load", "update", "/root/promotable.crm")
     yield site
     site.settle()
     for host in site.hosts:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import errno
 import os
 
-from hashell.model.text.decoding import NOT_TEXT, decode_text, decode_value
+from hashell.model.text.decoding import NOT_TEXT, decode_text
 from hashell.model.text.input_limits import (
     MAX_SETTINGS_BYTES,
     MAX_TEXT_BYTES,
@@ -38,9 +38,11 @@ def read_config_text(path: str | os.PathLike[str]) -> str:
 def read_settings_text(path: str | os.PathLike[str]) -> str:
     """Read a JSON, TOML or INI file. Raises OSError, also if the file is not Unicode text."""
     try:
-        return decode_value(read_file(path, MAX_SETTINGS_BYTES))
+        text = decode_text(read_file(path, MAX_SETTINGS_BYTES))
+        text.encode()
     except UnicodeError:
         raise OSError(errno.EILSEQ, NOT_TEXT) from None
+    return text
 
 
 def read_file(path: str | os.PathLike[str], limit: int = MAX_TEXT_BYTES) -> bytes:

@@ -11,6 +11,7 @@ from hashell.client.host import all_hosts, this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.stack.limited_reads import read_settings_text
 
 SOURCE = Path(hashell.__file__).parent
 #: The modules that read files directly, with their number of reads, by the reason why they may.
@@ -92,6 +93,12 @@ def find_readers() -> Counter[str]:
 def test_no_code_bypasses_the_shared_reader() -> None:
     allowed = sum(map(Counter, READERS.values()), Counter())
     assert not find_readers() - allowed, "use hashell.stack.limited_reads, or list the module with its reason"
+
+
+@pytest.mark.parametrize(("encoding", "newline"), [("utf-8-sig", "\r\n"), ("utf-16", "\n"), ("utf-8", "\r")])
+def test_settings_are_read_from_any_editor(tmp_path, encoding, newline) -> None:
+    (tmp_path / "config").write_bytes(f"[core]{newline}editor = é{newline}".encode(encoding))
+    assert read_settings_text(tmp_path / "config") == "[core]\neditor = é\n"
 
 
 def test_each_way_to_read_is_recognized() -> None:

@@ -46,7 +46,8 @@ _PATTERNS = {
 class WizardParameter:
     """A parameter of a configuration wizard.
 
-    `kind` is its type: string, ip, port, netmask, network, networks, node, resource, list, or a key of `_PATTERNS`.
+    `kind` is its type: string, ip, port, netmask, network, networks, node, resource, list, secret, or a key of
+    `_PATTERNS`. A secret must have the name of the agent's parameter; `script run` stores it outside the CIB.
     For a list, `like` may name another list parameter that must have the same number of items. `names` holds the
     parameter's names in the equivalent crmsh script, which are accepted as aliases.
     """

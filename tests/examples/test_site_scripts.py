@@ -24,7 +24,7 @@ RECIPES = {
     "web-systemd": ("nginx", "ip=192.0.2.100 cidr_netmask=24"),
     "postgresql-paf": ("postgresql-paf", "ip=192.0.2.104 cidr_netmask=24"),
     "nfs-drbd": ("nfs-drbd", "ip=192.0.2.105 cidr_netmask=24 clients=192.0.2.0/24 disk=/dev/x"),
-    "fencing-redfish": ("fencing-redfish", "username=lab password=secret delay=10s password_file=/x"),
+    "fencing-redfish": ("fencing-redfish", "username=lab password=lrm:// delay=10s password_file=/x"),
 }
 
 

@@ -46,6 +46,11 @@ ALLOWED_SKIPS = (
         "Corosync fails on these packets, so only rings without it receive them.",
     ),
     AllowedSkip(
+        "tests/deploy/preparation/test_fencing.py::test_real_agent_*",
+        "*needs fence_redfish",
+        "Fence agents are installed on the lab's hosts, where the site tests run this one.",
+    ),
+    AllowedSkip(
         "tests/vm/test_drbd9.py::*",
         "HASHELL_DRBD9_MODULES names no directory",
         "Debian has no package of DRBD 9's kernel module.",

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
-from tests.lab.harness.redfish import PASSWORD, Controller, Power
+from tests.lab.harness.redfish import PASSWORD, Controller, Power, make_authority
 from tests.vm.lab import ADMIN_NET, REPO, Lab
 from tests.vm.pair import CLIENT, FENCING, NODES, Pair, run_concurrently
 from tests.vm.workloads import NFS
@@ -42,6 +43,8 @@ class BarePair(Pair):
         super().boot()
         run_concurrently(lambda node: self.run(_ADD_ACCOUNT, node), NODES)
         self.run(f"{_INSTALL}; umask 077; echo {PASSWORD} >/root/bmc-password", "node1")
+        authority = make_authority(self.lab.home / "redfish").read_text()
+        self.run(f"echo {shlex.quote(authority)} >/root/bmc-ca.pem", "node1")
         power = Power(
             is_on=lambda number: self.lab.call("status", number).strip() == "on",
             off=lambda number: self.lab.call("kill", number),

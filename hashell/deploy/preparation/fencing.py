@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import base64
 import http.client
+import os
+import re
 import shlex
 import ssl
 from collections.abc import Iterator
@@ -15,17 +17,24 @@ from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.value_reader import STDIN, read_value, validate_value
 from hashell.deploy.preparation import ipmi
 from hashell.deploy.preparation.site import Facts, Node, Preparation, check_unused_disk, problem, read_disk
-from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage
+from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, File, Stage
 from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import parse_devices
 from hashell.deploy.sbd.setup import describe_name_mismatch
 from hashell.model.cib.secret_references import Secret
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import PLACEHOLDER
+from hashell.model.text.decoding import decode_text
 from hashell.model.values.scalars import is_true
+from hashell.stack.limited_reads import read_file
 
 _SECONDS = 10
 _CREDENTIALS = "check username= and the content of password_file="
+_CERTIFICATE = (
+    "give it a certificate for its address, and name the issuer's certificate with ca_file=; "
+    "or accept any certificate with ssl_insecure=1 in place of ca_file="
+)
+_PEM_CERTIFICATE = r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----"
 #: IPMI's Get Channel Authentication Capabilities, which needs no login.
 _IPMI_REQUEST = bytes.fromhex("0600ff07000000000000000000092018c88100388e04b5")
 
@@ -40,6 +49,23 @@ def _read_password(name: str) -> str:
     return password
 
 
+def _read_certificates(name: str) -> str:
+    """Return the certificates of a PEM or DER file as PEM, without any private key. Raises HashellError."""
+    try:
+        data = read_file(os.path.expanduser(name))
+        found = re.findall(_PEM_CERTIFICATE, decode_text(data)) or [ssl.DER_cert_to_PEM_cert(data).strip()]
+        text = "".join(f"{certificate}\n" for certificate in found)
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=text)
+    except (OSError, ValueError, TypeError) as error:
+        cause = error.strerror if type(error) is not ssl.SSLError and isinstance(error, OSError) else ""
+        raise failed(f"cannot read {name}: {cause or 'it is not a certificate'}", reason="cannot-read") from None
+    return text
+
+
+def _advise(failure: str) -> str:
+    return _CERTIFICATE if "certificate" in failure.lower() else _CREDENTIALS
+
+
 class PowerFencing(Preparation):
     """Installs a fence agent, stores its password as a secret, and tests each controller from the other nodes."""
 
@@ -47,6 +73,8 @@ class PowerFencing(Preparation):
     provides_fencing = True
     agent = ""
     default_port = 0
+    #: Certificates that the nodes must trust before the agent can log in.
+    authority = ""
 
     def inspect(self) -> None:
         pairs = (item.partition("=") for item in self.values["controllers"].replace(",", " ").split())
@@ -119,15 +147,15 @@ class PowerFencing(Preparation):
         unchecked = []
         for target in self.controllers:
             peers = [node for node in self.site.nodes if node.name != target and equipped[node.name].get("agent")]
-            if peers:
-                if failure := self._read_status(peers[0].host, target):
-                    refused.setdefault(failure, []).append(target)
-            elif (is_accepted := self.try_login(target)) is None:
+            uses_agent = peers and not self.authority
+            failure = self._read_status(peers[0].host, target) if uses_agent else self.try_login(target)
+            if failure is None:
                 unchecked.append(target)
-            elif not is_accepted:
-                refused.setdefault(f"the login as {self.values['username']} is refused", []).append(target)
+            elif failure:
+                refused.setdefault(failure, []).append(target)
         for cause, targets in refused.items():
-            yield problem(f"cannot use {self._describe(*targets)}: {cause}", _CREDENTIALS, reason="fencing-failed")
+            message = f"cannot use {self._describe(*targets)}: {cause}"
+            yield problem(message, _advise(cause), reason="fencing-failed")
         if unchecked and not refused:
             message = f"the login to the controller of {', '.join(unchecked)} is checked once {self.agent} is installed"
             yield Warned(message=message)
@@ -140,14 +168,15 @@ class PowerFencing(Preparation):
         result = host.run(f"{SEARCH_PATH}; {self.agent} 2>&1", lines.encode())
         if result.returncode == 2 and b"OFF" in result.stdout:
             return f"it reports that its server is off, so it is not that of {target}"
-        errors = b"\n".join(line for line in result.stdout.splitlines() if b"ERROR" in line) or result.stdout
+        causes = (line for line in result.stdout.splitlines() if b"ERROR" in line and b"Please use '-h'" not in line)
+        errors = b"\n".join(causes) or result.stdout
         reason = last_line(errors).rpartition("ERROR: ")[2].replace(self.password, "****")
         return reason if result.returncode else ""
 
     def _test_controller(self, target: str, host: Host) -> None:
         if failure := self._read_status(host, target):
             message = f"{host.name} cannot use {self._describe(target)}: {failure}"
-            raise failed(message, _CREDENTIALS, reason="fencing-failed")
+            raise failed(message, _advise(failure), reason="fencing-failed")
 
     def list_stages(self) -> list[Stage]:
         tests = {
@@ -166,6 +195,11 @@ class PowerFencing(Preparation):
         )
         return [tests, self.site.on_all(store)]
 
+    def _describe_login(self, is_accepted: bool | None) -> str | None:
+        if is_accepted is None:
+            return None
+        return "" if is_accepted else f"the login as {self.values['username']} is refused"
+
     def list_options(self) -> dict[str, str]:
         """Return the agent's parameters other than the address and the credentials."""
         raise NotImplementedError
@@ -174,13 +208,44 @@ class PowerFencing(Preparation):
         """Return a bash script that succeeds if the controller at $0 answers. A bare host has little else."""
         raise NotImplementedError
 
-    def try_login(self, target: str) -> bool | None:
-        """Return whether a controller accepts the login, or None if only the agent can find that out."""
+    def try_login(self, target: str) -> str | None:
+        """Return why the login to a controller fails, "" if it succeeds, or None if only the agent can test it."""
         raise NotImplementedError
 
 
 class Redfish(PowerFencing):
+    """Verifies the controllers' certificates, unless the user declines.
+
+    fence_redfish has no parameter for a CA or a fingerprint. It needs a certificate that names the controller's
+    address, from an issuer in the node's trust store.
+    """
+
     agent, default_port = "fence_redfish", 443
+
+    def inspect(self) -> None:
+        super().inspect()
+        self._authority_problem = ""
+        try:
+            if self.values["ca_file"]:
+                self.authority = _read_certificates(self.values["ca_file"])
+        except HashellError as error:
+            self._authority_problem = error.diagnostics[0].text()
+
+    def _check_parameters(self) -> Iterator[Diagnostic]:
+        yield from super()._check_parameters()
+        if self.values["ca_file"] and self.list_options():
+            message = "ca_file= has no effect with ssl_insecure=1"
+            yield problem(message, "leave out one of them", reason="conflicting-arguments")
+        elif self._authority_problem:
+            hint = "name the certificate of the controllers' CA, or replace ca_file= with ssl_insecure=1 to accept any"
+            yield problem(f"ca_file: {self._authority_problem}", hint, reason="cannot-read")
+
+    def list_stages(self) -> list[Stage]:
+        if not self.authority:
+            return super().list_stages()
+        file = File(f"/usr/local/share/ca-certificates/hashell-{self.values['id']}.crt", self.authority)
+        trust = Command("trust the controllers' certificates", "update-ca-certificates")
+        return [self.site.on_all(file, trust), *super().list_stages()]
 
     def list_options(self) -> dict[str, str]:
         return {"ssl_insecure": "1"} if is_true(self.values["ssl_insecure"]) else {}
@@ -188,8 +253,11 @@ class Redfish(PowerFencing):
     def build_probe(self) -> str:
         return f"exec 3<>/dev/tcp/$0/{self.port}"
 
-    def try_login(self, target: str) -> bool | None:
+    def try_login(self, target: str) -> str | None:
         context = ssl.create_default_context()
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # whether the agent is as strict depends on its libraries
+        if self.authority:
+            context.load_verify_locations(cadata=self.authority)
         if self.list_options():
             context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         login = base64.b64encode(f"{self.values['username']}:{self.password}".encode()).decode()
@@ -197,6 +265,8 @@ class Redfish(PowerFencing):
         try:
             connection.request("GET", "/redfish/v1/Systems", headers={"Authorization": f"Basic {login}"})
             status = connection.getresponse().status
+        except ssl.SSLCertVerificationError as error:
+            return f"its certificate is not trusted: {error.verify_message.rstrip('.')}"
         except (OSError, http.client.HTTPException):
             return None
         finally:
@@ -206,7 +276,7 @@ class Redfish(PowerFencing):
             http.client.UNAUTHORIZED: False,
             http.client.FORBIDDEN: False,
         }
-        return verdicts.get(status)
+        return self._describe_login(verdicts.get(status))
 
 
 class Ipmi(PowerFencing):
@@ -220,8 +290,9 @@ class Ipmi(PowerFencing):
         ask = f'printf "{request}" >&3; test "$(timeout 3 head -c 1 <&3 | wc -c)" = 1'
         return f"exec 3<>/dev/udp/$0/{self.port} && for try in 1 2 3; do {ask} && exit; done; exit 1"
 
-    def try_login(self, target: str) -> bool | None:
-        return ipmi.is_accepted(self.controllers[target], self.port, self.values["username"], self.password)
+    def try_login(self, target: str) -> str | None:
+        address, user = self.controllers[target], self.values["username"]
+        return self._describe_login(ipmi.is_accepted(address, self.port, user, self.password))
 
 
 class Sbd(Preparation):

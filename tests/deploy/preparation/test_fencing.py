@@ -2,25 +2,40 @@
 
 from __future__ import annotations
 
+import shutil
+import ssl
 from contextlib import closing
 
 import pytest
 
+from hashell.client.host import this_host
 from hashell.deploy.preparation.fencing import Ipmi, Redfish
 from hashell.deploy.sbd.setup import describe_name_mismatch
-from hashell.model.diagnostics import Severity
+from hashell.model.diagnostics import HashellError, Severity
 from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
-from tests.lab.harness.redfish import PASSWORD, Controller, Power
+from tests.lab.harness.redfish import PASSWORD, Controller, Power, make_authority
 
 CONTROLLERS = "node1=127.0.0.1 node2=localhost"
 
 
 @pytest.fixture(scope="module")
-def port(tmp_path_factory):
+def controller(tmp_path_factory):
     power = Power(lambda number: True, pytest.fail, pytest.fail)
     with closing(Controller("127.0.0.1", (1,), power, tmp_path_factory.mktemp("redfish"))) as controller:
         controller.start()
-        yield str(controller.port)
+        yield controller
+
+
+@pytest.fixture
+def untrusted_port(controller):
+    return str(controller.port)
+
+
+@pytest.fixture
+def port(controller, monkeypatch):
+    """Return the port of a controller whose CA is in this host's trust store."""
+    monkeypatch.setenv("SSL_CERT_FILE", str(make_authority(controller.folder)))
+    return str(controller.port)
 
 
 def inspect_pair(tmp_path, content, kind=Redfish, site=None, **given):
@@ -33,6 +48,57 @@ def inspect_pair(tmp_path, content, kind=Redfish, site=None, **given):
 @pytest.mark.parametrize("content", ["{}", "{}\n", "{}\r\n", "{}\n\n", "\ufeff{}\r\n"])
 def test_right_password_passes_without_the_agent(tmp_path, port, content):
     assert list_reasons(inspect_pair(tmp_path, content.format(PASSWORD).encode(), port=port)) == []
+
+
+def test_untrusted_controller_is_refused_and_gets_no_password(tmp_path, controller, untrusted_port):
+    controller.seen.clear()
+    (found,) = inspect_pair(tmp_path, PASSWORD.encode(), port=untrusted_port).check()
+    assert found.reason == "fencing-failed" and "ca_file=" in found.hint and "ssl_insecure=1" in found.hint
+    assert not controller.seen
+
+
+def test_user_can_decline_the_verification(tmp_path, untrusted_port):
+    assert list_reasons(inspect_pair(tmp_path, PASSWORD.encode(), port=untrusted_port, ssl_insecure="1")) == []
+
+
+@pytest.mark.parametrize("form", ["pem", "der", "utf-16", "with-key"])
+def test_ca_file_is_trusted_and_installed_before_the_agent_runs(tmp_path, controller, untrusted_port, form):
+    authority = make_authority(controller.folder)
+    pem = authority.read_text()
+    forms = {
+        "pem": pem.encode(),
+        "der": ssl.PEM_cert_to_DER_cert(pem),
+        "utf-16": pem.replace("\n", "\r\n").encode("utf-16"),
+        "with-key": authority.with_suffix(".key").read_bytes() + pem.encode(),
+    }
+    (tmp_path / "ca").write_bytes(forms[form])
+    preparation = inspect_pair(tmp_path, PASSWORD.encode(), port=untrusted_port, ca_file=str(tmp_path / "ca"))
+    assert list_reasons(preparation) == []
+    assert [tasks[0].text for tasks in preparation.list_stages()[0].values()] == [pem, pem]
+
+
+@pytest.mark.parametrize("content", [None, b"", b"no certificate", b"\xff" * 64])
+def test_unusable_ca_file_is_refused(tmp_path, content):
+    if content is not None:
+        (tmp_path / "ca").write_bytes(content)
+    assert list_reasons(inspect_pair(tmp_path, b"x", ca_file=str(tmp_path / "ca"))) == ["cannot-read"]
+
+
+@pytest.mark.skipif(not shutil.which("fence_redfish"), reason="needs fence_redfish")
+@pytest.mark.parametrize(
+    ("given", "is_trusted", "passes"), [({}, False, False), ({}, True, True), ({"ssl_insecure": "1"}, False, True)]
+)
+def test_real_agent_verifies_the_certificate(tmp_path, monkeypatch, controller, given, is_trusted, passes):
+    if is_trusted:
+        monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(make_authority(controller.folder)))
+    preparation = inspect_pair(tmp_path, PASSWORD.encode(), port=str(controller.port), **given)
+    (test,) = preparation.list_stages()[0]["node2"]
+    if passes:
+        test.run(this_host())
+    else:
+        with pytest.raises(HashellError) as refusal:
+            test.run(this_host())
+        assert "ca_file=" in refusal.value.diagnostics[0].hint
 
 
 def test_wrong_password_is_one_problem_that_does_not_show_it(tmp_path, port):

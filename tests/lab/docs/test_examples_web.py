@@ -33,7 +33,7 @@ def disk(site: Website) -> Iterator[str]:
         for host in site.hosts:
             serve(host, "/etc/nginx/sites-enabled/default", "80 default_server", DISK)
             host.run("mkdir", "-p", DISK, check=True)
-        site.load("fencing-redfish")
+        site.add_fencing()
         site.load("web-filesystem")
         active = wait_for("the disk is mounted", lambda: next(iter(mounts(site)), None))
         active.write(f"{DISK}/index.html", PAGE)

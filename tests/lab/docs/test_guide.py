@@ -15,7 +15,7 @@ from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.guide import copy_checkout
 from tests.lab.harness.peerlab import Host
-from tests.lab.harness.website import Website, controllers, run
+from tests.lab.harness.website import Website, controllers, run, trust_controllers
 
 DISK = "/dev/disk/by-id/wwn-0x5000c500a1b2c3d4"
 PASSWORD = "correct horse"
@@ -46,6 +46,8 @@ def _prepare(host: Host, name: str) -> None:
     host.run("hostname", name, check=True)
     host.write("/etc/hosts", "127.0.0.1 localhost\n")
     copy_checkout(host)
+    trust_controllers(host)
+    host.run("sh", "-c", "! command -v update-ca-certificates || update-ca-certificates", check=True)
     host.write("/root/askpass", ASKPASS)
     admin.forbid_root_login(host)
     # A package that is purged leaves its user behind.

@@ -87,7 +87,7 @@ class Controller:
 
         self._server = ThreadingHTTPServer((self.address, self.port), Handler)
         self._server.daemon_threads = True
-        self._context = _tls(self.folder)
+        self._context = _tls(self.folder, self.address)
         self.port = self._server.server_address[1]
         self._thread = threading.Thread(target=self._server.serve_forever, daemon=True)
 
@@ -228,31 +228,31 @@ def _problem(text: str) -> dict[str, Any]:
     return {"error": {"code": "Base.1.0.GeneralError", "message": text}}
 
 
-def _tls(folder: Path) -> ssl.SSLContext:
-    """Return a TLS context with a self-signed certificate, which an agent accepts only with ssl_insecure."""
-    folder.mkdir(parents=True, exist_ok=True)
-    key, certificate = folder / "redfish.key", folder / "redfish.pem"
-    if not certificate.exists():
+def _issue(path: Path, *options: str) -> Path:
+    """Create a certificate, and its key with the suffix .key, unless they exist. Return `path`."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    if not path.exists():
+        request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650"
+        files = ("-keyout", str(path.with_suffix(".key")), "-out", str(path))
         subprocess.run(
-            [
-                "openssl",
-                "req",
-                "-x509",
-                "-newkey",
-                "rsa:2048",
-                "-nodes",
-                "-days",
-                "3650",
-                "-subj",
-                "/CN=redfish",
-                "-keyout",
-                str(key),
-                "-out",
-                str(certificate),
-            ],
-            check=True,
-            capture_output=True,
+            [*request.split(), "-subj", f"/CN={path.stem}", *files, *options], check=True, capture_output=True
         )
+    return path
+
+
+def make_authority(folder: Path) -> Path:
+    """Return the certificate of the CA that signs those of all controllers with this directory."""
+    return _issue(folder / "authority.pem", "-addext", "keyUsage=keyCertSign")
+
+
+def _tls(folder: Path, address: str) -> ssl.SSLContext:
+    """Return a TLS context with a certificate for the address, which an agent accepts if its host trusts the CA."""
+    authority = make_authority(folder)
+    certificate = _issue(
+        folder / f"controller-{address}.pem",
+        *("-CA", str(authority), "-CAkey", str(authority.with_suffix(".key"))),
+        *("-addext", f"subjectAltName=IP:{address},DNS:localhost", "-addext", "basicConstraints=CA:FALSE"),
+    )
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(certificate, key)
+    context.load_cert_chain(certificate, certificate.with_suffix(".key"))
     return context

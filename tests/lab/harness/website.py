@@ -16,7 +16,8 @@ from hashell.model.events import EventId
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.fencing import add_controller_addresses, is_on
 from tests.lab.harness.peerlab import HOME, REPO, Host, wait_for
-from tests.lab.harness.redfish import Controller, Power
+from tests.lab.harness.redfish import PASSWORD as BMC_PASSWORD
+from tests.lab.harness.redfish import Controller, Power, make_authority
 from tests.lab.harness.stalls import EventLog
 
 EXAMPLES = REPO / "examples"
@@ -76,6 +77,17 @@ class Website:
         host = self.alive()
         host.write(f"/root/{example}.crm", (EXAMPLES / f"{example}.crm").read_text())
         run(host, "configure", "load", "update", f"/root/{example}.crm")
+
+    def add_fencing(self) -> None:
+        """Apply examples/fencing-redfish.crm with its secrets, on hosts that trust the controllers."""
+        for host in self.hosts:
+            trust_controllers(host)
+            host.run("update-ca-certificates", check=True)
+            for name in ("power-node1", "power-node2"):
+                host.write(f"/root/secrets/{name}/password", BMC_PASSWORD)
+        first = self.alive()
+        first.write("/root/fencing.crm", (EXAMPLES / "fencing-redfish.crm").read_text())
+        run(first, "apply", "--secrets", "/root/secrets", "/root/fencing.crm")
 
     # --- hardware
 
@@ -219,6 +231,11 @@ def controllers(count: int, on: Callable[[Host], None]) -> list[Controller]:
     for controller in made:
         controller.start()
     return made
+
+
+def trust_controllers(host: Host) -> None:
+    """Put the controllers' CA where `update-ca-certificates` finds it, which installing that package also runs."""
+    host.write("/usr/local/share/ca-certificates/bmc.crt", make_authority(HOME / "redfish").read_text())
 
 
 def main_process(host: Host, unit: str) -> str:

@@ -51,7 +51,8 @@ def site(lab: None) -> Iterator[Website]:
             run(NODE2, "cluster", "join", "-y", "-c", NODE1.name)
             for host in site.hosts:
                 host.run("systemctl", "enable", "hashelld", check=True)
-            NODE1.write("/root/site.crm", (EXAMPLES / "fencing-redfish.crm").read_text() + CONFIGURATION)
+            fencing = (EXAMPLES / "fencing-redfish.crm").read_text().replace("lrm://", "secret ssl_insecure=1")
+            NODE1.write("/root/site.crm", fencing + CONFIGURATION)
             run(NODE1, "-F", "configure", "load", "update", "/root/site.crm")
             wait_until_healthy()
             yield site

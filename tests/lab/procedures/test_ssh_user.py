@@ -59,7 +59,7 @@ def site(lab: None) -> Iterator[Website]:
     try:
         run(ONE, with_agent("sudo hashell cluster init -y -i 192.0.2.11 -N node2"))
         site.wait_online()
-        site.load("fencing-redfish")
+        site.add_fencing()
         run(ONE, "sudo hashell -w configure primitive job ocf:pacemaker:Dummy op monitor interval=30s")
         yield site
     finally:

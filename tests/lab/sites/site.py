@@ -16,7 +16,7 @@ from tests.lab.databases.cluster import Cluster
 from tests.lab.harness import admin, bare, extras, peerlab
 from tests.lab.harness.fencing import add_controller_addresses, is_on
 from tests.lab.harness.peerlab import HOME, NET, PEERLAB, REPO, Host
-from tests.lab.harness.redfish import Controller
+from tests.lab.harness.redfish import Controller, make_authority
 from tests.support.terminal import Terminal
 
 WORKSTATION = Host(9)
@@ -241,4 +241,5 @@ class Site(Cluster):
         bare.authorize(WORKSTATION, "root", {first: first.name})
         bare.authorize(first, bare.ACCOUNT, {host: name for host, name in self.names.items() if host != first})
         self.write_script(self.script)
+        first.write("/root/bmc-ca.pem", make_authority(self.controller.folder).read_text())
         self._write_password(BMC_PASSWORD)

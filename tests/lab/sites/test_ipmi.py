@@ -19,7 +19,7 @@ class IpmiSite(Site):
         return [order.split()[0] for order in self._ipmi.orders if order.endswith(" on")]
 
     def _start_controllers(self, stack: ExitStack) -> None:
-        self.script = self.script.replace("fencing-redfish", "fencing-ipmi")
+        self.script = self.script.replace("fencing-redfish", "fencing-ipmi").replace("ca_file=/root/bmc-ca.pem ", "")
         self._ipmi = Controllers(self.controller_addresses, self.controller.power, BMC_PASSWORD)
         stack.callback(self._ipmi.close)
 

@@ -22,10 +22,9 @@ from hashell.analysis.triggers import find_triggers
 from hashell.health.results import Check, State
 from hashell.model.events import EventId
 from hashell.model.release import HASHELL_MARKER
-from hashell.model.secrets import is_secret
+from hashell.model.secrets import list_secret_values, redact_log_line
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import clamp_epoch, integer
-from hashell.ra.redaction import redact_log_line
 from hashell.status.history.evidence import Severity, read_message
 from hashell.status.history.log_clues import Sign
 from hashell.status.history.log_parser import LogLine
@@ -118,8 +117,7 @@ def analyze(timeline: Timeline, scratch: Path, request: Request, progress: Calla
         "replay": _replay_all(timeline, progress) if request.replay else None,
     }
     cibs = [each for place in report.places for each in place.cibs] + ([] if cib is None else [cib])
-    pairs = (pair for each in cibs for pair in each.iter("nvpair"))
-    secrets = {pair.get("value", "") for pair in pairs if is_secret(pair.get("name", ""))}
+    secrets = {secret for each in cibs for secret in list_secret_values(each)}
     cleaned: Document = _clean(document, secrets)
     return cleaned
 

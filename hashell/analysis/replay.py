@@ -64,7 +64,7 @@ def prepare_cib(cib: etree._Element, when: float) -> etree._Element:
     upgrade(cib)
     if not cib.get("execution-date"):
         cib.set("execution-date", str(int(when)))
-    if not any(_MASK.fullmatch(pair.get("value", "")) for pair in cib.iterfind("configuration//nvpair")):
+    if not any(_MASK.search(pair.get("value", "")) for pair in cib.iterfind("configuration//nvpair")):
         return cib
     ws = new_working_set(copy.deepcopy(cib), now=effective_now(cib, host_moment(int(when))))
     unpack_cluster(ws)
@@ -73,11 +73,7 @@ def prepare_cib(cib: etree._Element, when: float) -> etree._Element:
         node = ws.find_node(state.get("uname", ""))
         for history in state.iter("lrm_resource"):
             resource = resources.get(base_name(history.get("id", "")))
-            if (
-                node is None
-                or resource is None
-                or not any(map(_MASK.fullmatch, parameters(ws, resource, node).values()))
-            ):
+            if node is None or resource is None or not any(map(_MASK.search, parameters(ws, resource, node).values())):
                 continue
             for entry in history.iterfind("lrm_rsc_op[@op-digest]"):
                 task, interval = entry.get("operation", ""), entry.get("interval", "0")

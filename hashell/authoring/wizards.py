@@ -26,6 +26,7 @@ from hashell.grammar.checks.value_types import KINDS
 from hashell.grammar.render.quoting import quote
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import redact_value
 from hashell.stack.limited_reads import read_settings_text
 
 LIBRARY = Path(__file__).with_name("library")
@@ -133,7 +134,9 @@ class Wizard:
             value = found[parameter.name]
             if value and (problem := parameter.problem(value)):
                 raise failed(
-                    f"{self.name}: {parameter.name}={value} {problem}", parameter.about, reason="invalid-value"
+                    f"{self.name}: {parameter.name}={redact_value(parameter.name, value)} {problem}",
+                    parameter.about,
+                    reason="invalid-value",
                 )
             if parameter.like and parameter.like not in found:
                 raise self._undefined_error(f"the 'like' key of parameter {parameter.name}", parameter.like)

@@ -28,7 +28,7 @@ def fetch_peer_cib(hosts: Iterable[Host]) -> PeerCib | None:
         with suppress(HashellError, etree.XMLSyntaxError, ValueError):
             # Ask for the status first: unlike the configuration, it is available only on a running node.
             status = parse(run_hashell_on(host, "cibstatus show").stdout)
-            cib = parse(run_hashell_on(host, "configure show xml").stdout)
+            cib = parse(run_hashell_on(host, "configure save xml -").stdout)
             cib.append(status)
             return PeerCib(host, cib)
     return None

@@ -20,7 +20,7 @@ from hashell.grammar.render.statements import render, xml_text
 from hashell.grammar.syntax_tree import CHILD_REF, SECTIONS, attributes, detach, keyword_of, keyword_of_xml
 from hashell.grammar.tokenizer import logical_lines
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS
+from hashell.model.secrets import list_aliased_secrets, redact_tree
 
 MANDATORY_SECTIONS = ("crm_config", "nodes", "resources", "constraints")
 #: Order classes of `show`; keywords of one class are sorted together by id.
@@ -63,7 +63,7 @@ class Configuration(Cib):
         super().__init__(cib)
         self.agents: AgentDirectory = agents or NoAgents()
         self.parser = parser or CrmParser()
-        self.obscure: tuple[str, ...] = SECRET_PARAMETERS
+        self.obscure: tuple[str, ...] = ()  #: globs of names to redact besides the secrets
         self.sort = True
         for name in MANDATORY_SECTIONS:
             self.section(name)
@@ -79,14 +79,16 @@ class Configuration(Cib):
         referenced = frozenset(
             e.get("id-ref", "") for e in self.configuration.iter(etree.Element) if e.get("id-ref") is not None
         )
-        return Style(obscure=() if reveal else self.obscure, referenced=referenced, complete=reveal)
+        if reveal:
+            return Style(referenced=referenced, complete=True)
+        return Style(self.obscure, list_aliased_secrets(self.configuration), referenced)
 
     def text_of(self, element: Element, style: Style | None = None, one_line: bool = False) -> str:
         """Render an object as a statement, or as `xml …` if the crm language cannot express it fully."""
         style = style or self.style()
         bare = self.normalised(element)
         keyword = keyword_of(element)
-        rendered = render_object(bare, element, style, keyword)
+        rendered = render_object(_redact(self.normalised(element), style), element, style, keyword)
         self._qualify_agent_name(rendered, element)
         if not self._survives_round_trip(element, bare, keyword, style):
             whole = self.normalised(element, members=True)
@@ -96,8 +98,7 @@ class Configuration(Cib):
                 section = etree.Element(keyword)  # the set alone does not identify its section
                 section.append(whole)
                 whole = section
-            _redact(whole, style)
-            lines = xml_text(whole)
+            lines = xml_text(_redact(whole, style))
             return " ".join(lines.split(" \\\n")) if one_line else "\n".join([*rendered.comments, lines])
         return rendered.one_line() if one_line else rendered.pretty()
 
@@ -174,15 +175,22 @@ class Configuration(Cib):
         style = self.style(reveal)
         return "\n".join(self.text_of(e, style, one_line) for e in self.sorted(chosen))
 
-    def show_xml(self, elements: list[Element] | None = None, *, obscure: tuple[str, ...] = ()) -> Element:
+    def show_both(self, elements: list[Element] | None = None) -> tuple[str, str]:
+        """Render configuration objects (all by default) completely, first with their secrets and then without."""
+        chosen = self.sorted(self.objects() if elements is None else elements)
+        plain = self.style(reveal=True)
+        redacted = Style(self.obscure, list_aliased_secrets(self.configuration), plain.referenced, complete=True)
+        with_secrets, without = ("\n".join(self.text_of(e, style) for e in chosen) for style in (plain, redacted))
+        return with_secrets, without
+
+    def show_xml(self, elements: list[Element] | None = None, *, reveal: bool = False) -> Element:
         """Return a copy of the CIB without its status section, optionally reduced to the given objects.
 
-        Mandatory sections are kept even if they are empty. `obscure` holds glob patterns for the parameter names whose
-        values are redacted. By default nothing is redacted, because the XML may serve as a backup.
+        Mandatory sections are kept even if they are empty. Secrets are redacted unless `reveal` is set.
         """
         out = copy.deepcopy(self.root)
-        if obscure:
-            _redact(out, Style(obscure=obscure))
+        if not reveal:
+            redact_tree(out, self.obscure)
         status = out.find("status")
         if status is not None:
             out.remove(status)
@@ -216,10 +224,10 @@ def render_object(bare: Element, element: Element, style: Style, keyword: str) -
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 
 
-def _redact(element: Element, style: Style) -> None:
-    for pair in element.iterfind(".//nvpair[@value]"):
-        if style.hides(pair.get("name", ""), pair.get("value", "")):
-            pair.set("value", HIDDEN)
+def _redact(element: Element, style: Style) -> Element:
+    if style.obscure is not None:
+        redact_tree(element, style.obscure, aliased=style.aliased)
+    return element
 
 
 def _attributes(element: Element, ignore_id: bool) -> dict[str, str]:

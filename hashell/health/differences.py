@@ -6,13 +6,13 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from hashell.authoring.declarative_config.secret_masking import mask_text
 from hashell.client.host import Host
 from hashell.health.context import Context
 from hashell.health.prober import Prober
 from hashell.health.results import Check, State, conclude
 from hashell.health.services import Service, list_services
 from hashell.model.diagnostics import printable
+from hashell.model.secrets import redact_configuration
 from hashell.status.dashboard.problem import abbreviate_names
 
 _ID = "differences"
@@ -105,4 +105,4 @@ def _describe(name: str, good: Any, other: Any, service: Service, *, may_quote: 
 
 
 def _quote(line: str) -> str:
-    return "a line that may be secret" if _SECRET.search(line) else f'"{mask_text(line)[:100]}"'
+    return "a line that may be secret" if _SECRET.search(line) else f'"{redact_configuration(line)[:100]}"'

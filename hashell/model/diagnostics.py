@@ -88,10 +88,12 @@ class Diagnostic(Message):
         return self.helps.format_map(_Fields(self))
 
     def __str__(self) -> str:
-        """Format for a terminal as `LOCATION: severity: text (remedy)`."""
+        """Format for a terminal as `LOCATION: severity: text (remedy)`, with secrets redacted."""
+        from hashell.model.secrets import redact_configuration  # most commands print no diagnostic
+
         where = f"{self.place}: " if self.place and str(self.place) else ""
-        remedy = self.remedy()
-        return f"{where}{self.severity}: {printable(self.text())}" + (f" ({printable(remedy)})" if remedy else "")
+        text, remedy = (printable(redact_configuration(each)) for each in (self.text(), self.remedy()))
+        return f"{where}{self.severity}: {text}" + (f" ({remedy})" if remedy else "")
 
     def stable_reason(self) -> str:
         """Return the machine-readable cause. Unlike the wording, it never changes between releases."""
@@ -101,16 +103,18 @@ class Diagnostic(Message):
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON form: code, reason, severity, text, remedy, place and the class's own fields."""
+        from hashell.model.secrets import redact_configuration, redact_data
+
         own = self.as_dict()
         own.pop("place")
         return {
             "code": self.code,
             "reason": self.stable_reason(),
             "severity": str(self.severity),
-            "text": self.text(),
-            "remedy": self.remedy(),
+            "text": redact_configuration(self.text()),
+            "remedy": redact_configuration(self.remedy()),
             "place": self.place.as_dict() if self.place else None,
-            "fields": own,
+            "fields": redact_data(own),
         }
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.authoring.declarative_config.secret_masking import mask_text
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Place, printable
+from hashell.model.secrets import redact_configuration
 from hashell.operations import results
 from hashell.operations.harm import RiskNotAccepted
 from hashell.status.dashboard.notices import notices_of
@@ -29,7 +29,7 @@ def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Mess
     messages = []
     for each in diagnostics:
         place = each.place or Place()
-        text, remedy = (printable(mask_text(text)) for text in (each.text(), each.remedy()))
+        text, remedy = (printable(redact_configuration(text)) for text in (each.text(), each.remedy()))
         kind = each.code, each.stable_reason(), str(each.severity)
         risk = each.risk if isinstance(each, RiskNotAccepted) else ""
         messages.append(results.Message(*kind, text, remedy, place.file, place.line, place.column, risk))
@@ -96,13 +96,13 @@ def _convert_resources(board: Board) -> Iterator[results.Resource]:
 
 def _convert_problem(problem: Problem) -> results.Problem:
     severity = "note" if problem.notice else "error" if problem.severe else "warning"
-    text, remedy = mask_text(problem.text), mask_text(problem.remedy)
+    text, remedy = redact_configuration(problem.text), redact_configuration(problem.remedy)
     return results.Problem(severity, problem.kind, problem.subject, problem.node, text, remedy, problem.since)
 
 
 def convert_event(event: Event) -> results.Event:
     """Convert an internal cluster event to the API's `Event` result, with secrets masked."""
-    text = mask_text(event.text)
+    text = redact_configuration(event.text)
     return results.Event(
         event.id.value, event.when, event.kind, event.subject, event["node"], event["state"], text, event.bad
     )
@@ -110,7 +110,7 @@ def convert_event(event: Event) -> results.Event:
 
 def convert_report(report: Report) -> results.Health:
     """Convert an internal health check report to the API's `Health` result, with secrets masked."""
-    checks = ({name: mask_text(value) for name, value in check.as_dict().items()} for check in report.checks)
+    checks = ({name: redact_configuration(value) for name, value in check.as_dict().items()} for check in report.checks)
     return results.Health(str(report.state), tuple(results.Check(**fields) for fields in checks))
 
 
@@ -122,9 +122,9 @@ def convert_explanation(explanation: Explanation, warnings: Iterable[Diagnostic]
     answers = tuple(
         results.Answer(
             each.question,
-            mask_text(each.text),
+            redact_configuration(each.text),
             _convert_causes(each.causes),
-            tuple(map(mask_text, each.output)),
+            tuple(map(redact_configuration, each.output)),
             tuple(results.Quote(*quote) for quote in each.evidence),
         )
         for each in explanation.answers
@@ -132,7 +132,11 @@ def convert_explanation(explanation: Explanation, warnings: Iterable[Diagnostic]
     warnings = tuple(warnings)
     lines = [*map(str, warnings), *explanation.lines()]
     return results.Explanation(
-        explanation.resource, explanation.node, answers, tuple(map(mask_text, lines)), convert_diagnostics(warnings)
+        explanation.resource,
+        explanation.node,
+        answers,
+        tuple(map(redact_configuration, lines)),
+        convert_diagnostics(warnings),
     )
 
 
@@ -140,10 +144,10 @@ def _convert_causes(causes: Iterable[Cause]) -> tuple[results.Cause, ...]:
     return tuple(
         results.Cause(
             str(each.kind),
-            mask_text(each.text),
+            redact_configuration(each.text),
             each.id,
             each.node,
-            mask_text(each.remedy),
+            redact_configuration(each.remedy),
             _convert_causes(each.because),
         )
         for each in causes

@@ -12,13 +12,14 @@ from typing import TYPE_CHECKING
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.result_codes import ExecStatus, OcfCode
+from hashell.model.secrets import redact_configuration
 from hashell.model.text.excerpts import extract_excerpt, summarize
 from hashell.model.values.durations import readable_interval
 from hashell.ra import bundled_agents
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
 from hashell.ra.exit_status import signal_text
-from hashell.ra.redaction import redact_assignments, redact_values
+from hashell.ra.redaction import redact_values
 
 if TYPE_CHECKING:
     from hashell.ra.orphans import AgentRecord
@@ -172,7 +173,7 @@ class FenceAgents:
             reason = f"Fence agent was interrupted by {signal_text(-result.returncode)} signal"
         else:
             rc = result.returncode
-        reason = summarize(reason, stderr or extract_excerpt(stdout, redact_assignments))
+        reason = summarize(reason, stderr or extract_excerpt(stdout, redact_configuration))
         return FenceResult(rc, status, reason or "Fence agent exited with an error", stdout, stderr)
 
 
@@ -183,4 +184,4 @@ def _line(value: str) -> str:
 
 def _extract_evidence(stderr: str, options: Mapping[str, str], secrets: Sequence[str]) -> str:
     text = "\n".join(line for line in stderr.splitlines() if not line.endswith(_USAGE)).strip() or stderr
-    return extract_excerpt(redact_values(text, options, secrets), redact_assignments)
+    return extract_excerpt(redact_values(text, options, secrets), redact_configuration)

@@ -6,18 +6,17 @@ import re
 from collections.abc import Iterable, Mapping
 
 from hashell.model.operation import Operation
-from hashell.model.secrets import HIDDEN, PLACEHOLDER, SECRET_PARAMETERS, is_secret, redact_named_values
+from hashell.model.secrets import HIDDEN, PLACEHOLDER, list_secret_parts, redact_configuration
 from hashell.model.text.excerpts import extract_excerpt
 from hashell.model.values.scalars import boolean
 
 #: Shorter values are redacted only as whole words: they also occur inside ordinary ones.
 _DISTINCTIVE_LENGTH = 4
-_SECRET_ARGUMENT = r"(?i)(--?(?:pass(?:word|wd)?|secret|token) +|(?:password|identified by) (?='))(?:'[^']*'|\S+)"
 
 
 def redact_values(text: str, params: Mapping[str, str], stored: Iterable[str]) -> str:
     """Redact stored CIB secrets, and the values of parameters such as `password`, in an agent's output."""
-    named = [value for name, value in params.items() if is_secret(name) and boolean(value) is None]
+    named = [part for name, value in params.items() for part in list_secret_parts(name, value) if boolean(part) is None]
     parts = {line.strip() for value in (*named, *stored) for line in value.splitlines()} - {"", PLACEHOLDER}
     for part in sorted(parts, key=lambda part: (-len(part), part)):
         if len(part) >= _DISTINCTIVE_LENGTH:
@@ -39,17 +38,4 @@ def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> 
     if not (op.result.output and op.outcome == "failed") or (remote and PLACEHOLDER in op.parameters.values()):
         return ""
     values = [op.parameters.get(name, "") for name in private]
-    return extract_excerpt(redact_values(op.result.output, op.parameters, values), redact_assignments)
-
-
-def redact_assignments(line: str) -> str:
-    """Redact anything in a line of output that looks like a secret: `password=VALUE`, or a password in a URL."""
-    return redact_named_values(line, SECRET_PARAMETERS, "=") if "=" in line or "@" in line else line
-
-
-def redact_log_line(line: str, secrets: Iterable[str]) -> str:
-    """Redact known secrets, and whatever looks like one in an assignment, a command's option or an SQL statement."""
-    for secret in sorted(secrets, key=len, reverse=True):
-        if secret in line and len(secret.strip("*")) >= _DISTINCTIVE_LENGTH and boolean(secret) is None:
-            line = re.sub(rf"(?:(?<![\w-])|(?<= -\w)){re.escape(secret)}(?![\w-])", HIDDEN, line)
-    return re.sub(_SECRET_ARGUMENT, rf"\g<1>{HIDDEN}", redact_assignments(line))
+    return extract_excerpt(redact_values(op.result.output, op.parameters, values), redact_configuration)

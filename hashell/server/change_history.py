@@ -12,10 +12,10 @@ from dataclasses import dataclass
 
 from lxml.etree import _Element as Element
 
-from hashell.authoring.declarative_config.secret_masking import mask_text
 from hashell.client.undo.change import Change, change_between
 from hashell.model.cib.version import CibVersion
 from hashell.model.events import Event, EventId
+from hashell.model.secrets import redact_configuration
 from hashell.status.live.event_log import MAX_EVENTS
 
 # A commit's patch raises the epoch, and the CIB manager raises it again.
@@ -102,7 +102,7 @@ class ObservedChange:
 def observe_change(old: Element, new: Element) -> ObservedChange:
     """Summarize the difference between the configurations of two CIBs, with secrets masked."""
     change = change_between(old, new, str(CibVersion.of(new)), 0, "the change")
-    summary = "no lasting difference" if change.is_empty else mask_text(change.words())
+    summary = "no lasting difference" if change.is_empty else redact_configuration(change.words())
     user, node = new.get("update-user", ""), new.get("update-origin", "")
     writer = f"{user or 'a client'} on {node}" if node else user
     return ObservedChange(summary, CibVersion.of(old), CibVersion.of(new), writer, None if change.is_empty else change)

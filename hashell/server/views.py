@@ -5,7 +5,6 @@ ACLs are applied to the CIB before anything is derived from it, so no result can
 
 from __future__ import annotations
 
-import copy
 import secrets
 import threading
 from collections.abc import Mapping
@@ -19,7 +18,7 @@ from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.events import Event, EventId
-from hashell.model.secrets import redact_pair_value
+from hashell.model.secrets import copy_redacted
 from hashell.operations.conversion import convert_board, convert_event
 from hashell.server import request_limits
 from hashell.server.change_history import ObservedChange, observe_change
@@ -131,11 +130,8 @@ class View:
     @cached_property
     def snapshot(self) -> Snapshot:
         """The cluster status snapshot, with the secrets in its CIB redacted and no node attribute list."""
-        cib = copy.deepcopy(self.unredacted.cib)
-        assert cib is not None
-        for pair in cib.iterfind(".//nvpair[@value]"):
-            pair.set("value", redact_pair_value(pair))
-        return replace(self.unredacted, cib=cib, attributes=())
+        assert self.unredacted.cib is not None
+        return replace(self.unredacted, cib=copy_redacted(self.unredacted.cib), attributes=())
 
 
 class ViewBuilder:

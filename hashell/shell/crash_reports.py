@@ -8,7 +8,7 @@ import tempfile
 import traceback
 from pathlib import Path
 
-from hashell.model.secrets import has_secret_argument, redact_named_values, redact_secret_argument
+from hashell.model.secrets import has_secret_argument, redact_named_values, redact_secret_argument, redact_words
 from hashell.shell.diagnostics import Crashed
 
 
@@ -19,7 +19,7 @@ def report_crash(error: BaseException) -> Crashed:
     what = f"{type(error).__name__}: {error}".splitlines()[0][:200]
     text = "".join(traceback.format_exception(error))
     line = " ".join(sys.argv)
-    arguments = redact_secret_argument(line).split() if has_secret_argument(line) else sys.argv
+    arguments = redact_secret_argument(line).split() if has_secret_argument(line) else redact_words(sys.argv)
     details = redact_named_values(f"hashell crash\npython {sys.version}\narguments {arguments}\n\n{text}")
     for folder in (cache_dir(os.environ) / "crash", Path(tempfile.gettempdir())):
         try:

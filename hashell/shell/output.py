@@ -126,6 +126,15 @@ class Output:
         """
         self._write(self.stdout, value, exact=not self.stdout.isatty())
 
+    def redact_on_terminal(self, name: str, value: str) -> str:
+        """Return a value that the user asked for by name: redacted for a terminal, and exact for a program.
+
+        A script cannot tell a mask from a password, and would pass the mask on.
+        """
+        from hashell.model.secrets import redact_value
+
+        return redact_value(name, value) if self.stdout.isatty() else value
+
     def print_wrapped(self, text: str) -> None:
         """Print text, word-wrapped on a terminal."""
         self._write(self.stdout, wrap_to_terminal(text, self.stdout))

@@ -74,7 +74,7 @@ EQUIVALENTS = {
     "cluster node add-guest": "resource meta RESOURCE set remote-node NAME",
     "cluster node (remove|delete)-guest": "resource meta RESOURCE delete remote-node",
     "cluster node clear": "node delete NODE",
-    "cluster cib": "configure show xml",
+    "cluster cib": "configure save xml -",
     "cluster cib-push": "configure load xml replace FILE",
     "cluster cib-upgrade": "configure upgrade force",
     "cluster edit": "configure edit",

@@ -417,9 +417,13 @@ def _warn(text: str) -> None:
 
 
 def write_file(name: str, text: str) -> None:
-    """Replace a file atomically. Raises HashellError."""
+    """Replace a file atomically, and make it private: CIBs and graphs hold passwords. Raises HashellError."""
+    from contextlib import suppress
     from pathlib import Path
 
+    with suppress(OSError):  # another user's file
+        if Path(name).is_file():
+            Path(name).chmod(0o600)
     try:
         write_keeping_inode(Path(name), text)
     except OSError as error:

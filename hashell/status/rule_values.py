@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.model.query.agent import read_agent
+from hashell.model.secrets import redact_value
 from hashell.model.values.rules import resolve
 from hashell.stack.pengine import parameters
 
@@ -49,7 +50,8 @@ def describe_value(ws: WorkingSet, name: str, nodes: Sequence[Node]) -> str:
     """Describe an attribute's values, as in "pingd is 0 on n1 n2, set by gateway, which checks 192.0.2.1"."""
     by_value: dict[str, list[str]] = {}
     for node in nodes:
-        by_value.setdefault(node.attrs.get(name, "not set") or "empty", []).append(node.name)
+        value = redact_value(name, node.attrs[name]) if name in node.attrs else "not set"
+        by_value.setdefault(value or "empty", []).append(node.name)
     values = " and ".join(f"{value} on {' '.join(names)}" for value, names in by_value.items())
     if (setter := find_setter(ws, name)) is None:
         return f"{name} is {values}"

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from hashell.client.sources import LiveSource
 from hashell.model.events import Event
+from hashell.model.secrets import list_secret_values, redact_command, redact_log_line
 from hashell.status.dashboard.notices import attribute_to_author, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
@@ -15,7 +16,7 @@ from hashell.status.history.operation_statistics import OperationLog
 from hashell.status.live.event_detection import add_start_times, events_of
 from hashell.status.live.event_log import ObservedEvents
 from hashell.tui.data_sources.clusters import MonitorTarget
-from hashell.tui.draft.command_log import LoggedCommand, format_script, redact_command
+from hashell.tui.draft.command_log import LoggedCommand, format_script
 from hashell.tui.table_rows.board import Folds, RowCache
 
 
@@ -43,6 +44,11 @@ class ClusterView:
     @property
     def name(self) -> str:
         return self.live.board.cluster_name or self.watched.name
+
+    def redact(self, output: str) -> str:
+        """Redact a command's output for display. A command gives the monitor exact values, as it gives any program."""
+        cib = self.live.cib
+        return redact_log_line(output, () if cib is None else list_secret_values(cib))
 
     @property
     def shown(self) -> Snapshot:

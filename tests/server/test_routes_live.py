@@ -123,7 +123,7 @@ def test_a_form_keeps_secrets_detects_a_conflict_and_names_its_author(site, serv
     assert save({"fake": shown["fake"].replace("@db", "@db2")}).status == 422  # the mask no longer matches
     site.shell("configure", "property", "batch-limit=29")
     assert save(shown | {"description": "the safe"}).json["committed"]
-    stored = site.shell("configure", "show", "xml", "vault")
+    stored = site.shell("configure", "save", "xml", "vault", "-")
     assert stored.count(SECRET) == 2 and "******" not in stored and "the safe" in stored
     assert save({"description": "overwritten"}).status == 409
     wait_until(

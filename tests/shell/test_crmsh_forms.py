@@ -261,12 +261,13 @@ def test_ambiguous_or_unknown_abbreviation_is_refused(hashell: Hashell, words: s
     assert hashell(*words.split()).code == 1
 
 
-def test_xml_is_redacted_only_on_demand(hashell: Hashell) -> None:
+def test_xml_is_redacted_unless_it_is_saved(hashell: Hashell) -> None:
     hashell("resource", "param", "a", "set", "passwd", "sesame")
     for words in (["a"], []):
         shown = hashell("configure", "show", "xml", *words, "obscure:fak*").out
         assert '"******"' in shown and '"one"' not in shown and "sesame" not in shown
-    assert "sesame" in hashell("configure", "show", "xml").out
+    assert "sesame" not in hashell("configure", "show", "xml").out
+    assert "sesame" in hashell("configure", "save", "xml", "-").out
 
 
 def test_a_node_attribute_keeps_its_case(hashell: Hashell, cib_file: Path) -> None:

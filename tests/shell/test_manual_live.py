@@ -17,6 +17,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
 from tests.shell.walk import SETUP
 from tests.support.hashellcommand import Result
+from tests.support.passwords import MARK
 
 EXAMPLES = {
     "/".join((*path, command.name)): (path, command.example)
@@ -103,7 +104,8 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         "PATH": os.environ["PATH"],
     }
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "setup.crm").write_text(SETUP.replace("stonith-enabled=false", "stonith-enabled=true") + FENCING)
+    setup = SETUP.replace("spare ocf:pacemaker:Dummy", f"spare ocf:pacemaker:Dummy params passwd={MARK}")
+    (tmp_path / "setup.crm").write_text(setup.replace("stonith-enabled=false", "stonith-enabled=true") + FENCING)
     with patch.dict(os.environ, environ, clear=True):
         try:
             yield tmp_path
@@ -126,3 +128,4 @@ def test_examples_succeed_on_a_cluster(home: Path) -> None:
             result = run("-F", *path, stdin=example + "\n")
         print(f"--- {line}: {time.monotonic() - began:.1f} {result.code}\n{result.out}{result.err}")
         assert result.code == 0 and "internal error" not in result.err, (line, result.out, result.err)
+        assert MARK not in result.out + result.err, line

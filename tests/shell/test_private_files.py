@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import re
 import stat
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 from hashell.model.secrets import redact_named_values
-from hashell.shell.commands.history.crm_report import _redact, _redact_key, read_options
+from hashell.shell.commands.history.crm_report import _STATE, read_options
 from hashell.shell.crash_reports import report_crash
 from hashell.shell.interactive import _open_history, history_file
 from hashell.status.history.cache import history_cache_dir
+from hashell.status.history.report_redaction import redact_report
 from tests.support.hashellcommand import parse_words
 
 SECRETS = """\
@@ -42,12 +45,29 @@ def test_a_report_has_the_text_without_its_secrets() -> None:
         )
 
 
-def test_report_redacts_an_agents_token_but_not_the_totem_token() -> None:
-    options = read_options(parse_words("report", []), 0)
-    assert "Hush" not in _redact('<cib><nvpair id="a" name="token" value="Hush"/></cib>', options)
-    assert _redact("totem { token: 1000 }", options) == "totem { token: 1000 }"
-    log = '++ <nvpair name="token" value="Hush"/>\nOCF_RESKEY_token=Hush\n'
-    assert "Hush" not in _redact(log, options, is_log=True)
+def redact_files(folder: Path, files: dict[str, str]) -> list[str]:
+    for name, text in files.items():
+        (folder / name).write_text(text)
+    redact_report(folder, read_options(parse_words("report", []), 0).patterns, ["Stored"])
+    return [(folder / name).read_text() for name in files]
+
+
+def test_report_redacts_an_agents_token_but_not_the_totem_token(tmp_path: Path) -> None:
+    files = {
+        "corosync.conf": "totem { token: 1000 }",
+        "cib.xml": '<cib><nvpair id="a" name="token" value="Hush1"/></cib>',
+        "a.log": '++ <nvpair name="token" value="Hush2"/>\nOCF_RESKEY_token=Hush3\n\0\0 Hush1 or Stored',
+    }
+    conf, *others = redact_files(tmp_path, files)
+    assert conf == files["corosync.conf"] and not re.search("Hush|Stored", "".join(others))
+
+
+def test_report_lists_processes_without_their_arguments() -> None:
+    with subprocess.Popen(
+        [sys.executable, "-c", "input()", "Hush"], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL
+    ) as process:
+        listed = subprocess.run(_STATE["system.txt"], capture_output=True, text=True).stdout
+    assert re.search(rf"(?m)^ *{process.pid} ", listed) and "Hush" not in listed
 
 
 def test_crash_file_omits_the_secrets_of_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -58,9 +78,9 @@ def test_crash_file_omits_the_secrets_of_the_command(tmp_path: Path, monkeypatch
         assert "Hush" not in crash.read_text() and words[0] in crash.read_text() and mode(crash) == 0o600
 
 
-def test_the_key_of_the_ring_is_left_out() -> None:
+def test_the_key_of_the_ring_is_left_out(tmp_path: Path) -> None:
     conf = "totem {\n\tkey: abcdef0123\n\tkeyfile: /etc/x\n\ttoken: 1000\n}\n"
-    assert _redact_key(conf) == conf.replace("abcdef0123", "******")
+    assert redact_files(tmp_path, {"corosync.conf": conf}) == [conf.replace("abcdef0123", "******")]
 
 
 def test_history_file_is_made_private(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 from hashell.grammar.selectors import changed_statements
+from hashell.shell.commands.configure.external_editor import edit
+from hashell.shell.session import Options, Session
 from tests.grammar.constraint_text.constraints import configured
 from tests.support.hashellcommand import Hashell
+from tests.support.passwords import PLANTED
 
 
 @pytest.mark.parametrize("value", ["Hush'a\"Hush\\", "Hush\nHush", "Hush>\r\n<Hush"])
@@ -17,7 +23,7 @@ def test_a_value_that_needs_escapes_or_xml_is_redacted_and_round_trips(hashell: 
     assert hashell("resource", "param", "db", "set", "passwd", value).code == 0
     shown = hashell("configure", "show", "db").out
     assert shown.startswith("xml " if "\n" in value else "primitive ") and "******" in shown and "Hush" not in shown
-    assert "Hush" in hashell("configure", "show", "xml", "db").out
+    assert "Hush" not in hashell("configure", "show", "xml", "db").out
     hashell("configure", "save", "saved.crm")
     hashell("resource", "param", "db", "set", "passwd", "Hush\nother")
     Path("script").write_text("configure\nload update saved.crm\ndiff\nshow changed db\ncommit\n")
@@ -121,3 +127,97 @@ def test_a_mask_that_is_already_stored_blocks_no_other_change(hashell: Hashell, 
     assert hashell("configure", "primitive", "other", "ocf:pacemaker:Dummy").code == 0
     assert hashell("-F", "configure", "set", "plain.fake", "2").code == 0
     assert hashell("configure", "verify").code != 0
+
+
+@pytest.fixture
+def stored(hashell: Hashell, cib_file: Path) -> list[str]:
+    """Store a password in every kind of place, and return them in the order of the CIB."""
+    Path("planted.crm").write_text(PLANTED)
+    assert hashell("-F", "configure", "load", "update", "planted.crm").code == 0
+    return list_passwords(cib_file)
+
+
+def list_passwords(cib: Path) -> list[str]:
+    assert "******" not in cib.read_text()
+    return re.findall(r"Hush\w*", cib.read_text())
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["apply --force", *(f"-F configure load {kind} {how}" for kind in ("", "xml") for how in ("update", "replace"))],
+)
+def test_masks_of_every_kind_keep_their_values(
+    hashell: Hashell, cib_file: Path, stored: list[str], command: str
+) -> None:
+    shown = hashell("configure", "show", *["xml"] * ("xml" in command)).out
+    Path("export").write_text(shown.replace("20s", "21s").replace("/bin/true", "/bin/false"))
+    assert hashell(*command.split(), "export").code == 0
+    if command.startswith("apply"):  # it stores no comments
+        stored.remove("HushComment")
+    assert sorted(list_passwords(cib_file)) == sorted(stored) and "21s" in cib_file.read_text()
+    assert list_passwords(cib_file)[-2:] == ["HushFirst", "HushSecond"]
+
+
+@pytest.mark.parametrize("words", [(), ("xml",)])
+def test_the_editor_gets_masks_that_keep_their_values(
+    hashell: Hashell, cib_file: Path, stored: list[str], words: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("VISUAL", "sed -i -e s/20s/21s/ -e s/true/false/ -e 'w seen'")
+    session = Session(Options(force=True))
+    session.terminal = True
+    edit(session, [*words])
+    session.connection.close()
+    assert "Hush" not in Path("seen").read_text()
+    assert sorted(list_passwords(cib_file)) == sorted(stored) and "21s" in cib_file.read_text()
+
+
+def test_masked_xml_keeps_its_values_in_cibadmin(hashell: Hashell, cib_file: Path, stored: list[str]) -> None:
+    def replace(text: str) -> int:
+        return subprocess.run(
+            [sys.executable, "-m", "hashell.agenttools", "cibadmin", "--replace", "--xml-text", text]
+        ).returncode
+
+    shown = hashell("configure", "show", "xml").out.replace("20s", "21s")
+    assert replace(shown.replace("api_token", "other_token")) != 0
+    assert replace(shown) == 0
+    assert list_passwords(cib_file) == stored and "21s" in cib_file.read_text()
+
+
+def test_a_masked_shadow_keeps_the_live_values(hashell: Hashell, cib_file: Path, stored: list[str]) -> None:
+    assert hashell("cib", "new", "trial").code == 0
+    Path("shadow.trial").write_text(hashell("configure", "show", "xml").out.replace("20s", "21s"))
+    assert hashell("-F", "cib", "commit", "trial").code == 0
+    assert list_passwords(cib_file) == stored and "21s" in cib_file.read_text()
+
+
+@pytest.mark.parametrize(
+    "statement",
+    ["alert hook /bin/true to https://chat.example/******", "location new web rule -inf: db_password eq ******"],
+)
+def test_a_mask_that_may_stand_for_several_values_or_none_is_refused(
+    hashell: Hashell, cib_file: Path, stored: list[str], statement: str
+) -> None:
+    Path("new.crm").write_text(statement)
+    assert hashell("-F", "configure", "load", "update", "new.crm").code != 0 and list_passwords(cib_file) == stored
+
+
+@pytest.mark.usefixtures("stored")
+@pytest.mark.parametrize(
+    "query",
+    ["resource meta web show api_key", "node attribute node1 show db_password", "configure get_property site_token"],
+)
+def test_a_named_value_is_exact_for_a_program_and_masked_on_a_terminal(
+    hashell: Hashell, query: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert "Hush" in hashell(*query.split()).out
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert hashell(*query.split()).out.endswith("******\n")
+
+
+@pytest.mark.usefixtures("stored")
+@pytest.mark.parametrize("command", ["configure save old", "configure save xml old", "simulate -x cib.xml -S -O old"])
+def test_an_export_over_a_readable_file_is_private(hashell: Hashell, command: str) -> None:
+    Path("old").touch()
+    Path("old").chmod(0o644)
+    assert hashell(*command.split()).code == 0
+    assert "HushMeta" in Path("old").read_text() and Path("old").stat().st_mode & 0o777 == 0o600

@@ -8,16 +8,15 @@ from collections.abc import Sequence
 from hashell.authoring.declarative_config.comparison import Key, identify, index_objects
 from hashell.authoring.declarative_config.reconciliation import remove_object
 from hashell.authoring.declarative_config.runtime_values import carry_over, list_volatile_pairs
-from hashell.authoring.declarative_config.secret_masking import build_masked_copy, restore_secrets
+from hashell.authoring.declarative_config.secret_masking import build_masked_copy, require_restored_secrets
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.legacy_syntax import preserve_stored
 from hashell.grammar.edit.objects import keep_order
 from hashell.grammar.edit.statements import Mode, apply_statements
-from hashell.grammar.editable_cib import Cib, object_error, object_id
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, Statement
 from hashell.model.cib.merge import are_elements_equal
-from hashell.model.secrets import HIDDEN
 
 
 def render_editable(config: Configuration) -> str:
@@ -65,12 +64,7 @@ def apply_edited(config: Configuration, original: str, statements: Sequence[Stat
             seen.add(key)
         apply_statements(config, replacing.values(), Mode.EDIT, previous=before)
         apply_statements(config, adding, Mode.UPDATE)
-        if unknown := restore_secrets(config, before):
-            owner_id, name = unknown[0]
-            raise object_error(
-                f"{owner_id}: cannot determine which secret the placeholder {HIDDEN} stands for in {name}",
-                "enter the real value in place of the placeholder",
-            )
+        require_restored_secrets(config, before)
         target, ids = index_objects(config), config.ids()
         for pair in list_volatile_pairs(before):
             node = next(pair.iterancestors("node"), None)

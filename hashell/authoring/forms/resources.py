@@ -24,7 +24,7 @@ from hashell.model.operation.timeouts import find_timeout
 from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.model.options.resources import GUEST_OPTIONS, OPERATION_OPTIONS
 from hashell.model.query import Agent, CibQuery
-from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
+from hashell.model.secrets import HIDDEN, is_secret, redact_configuration
 from hashell.model.values.durations import parse_interval
 
 # Fence agent parameters that the fencer supplies itself.
@@ -175,7 +175,7 @@ def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:
 def _mask_if_secret(field: Field, given: Mapping[str, str]) -> Field:
     """Turn a text field into a masked one if it holds a secret parameter or a URL with a password."""
     value = given.get(field.name, "")
-    is_one = field.kind == "string" and (is_secret(field.name) or redact_url_password(value) != value)
+    is_one = field.kind == "string" and (is_secret(field.name) or redact_configuration(value) != value)
     return replace(field, kind="secret") if is_one else field
 
 
@@ -198,7 +198,7 @@ def _field(parameter: Parameter, inherited: str, first: bool, exempt: bool) -> F
         text=parameter.text,
         kind=kind,
         required=parameter.required and not inherited and not exempt,
-        default=(HIDDEN if inherited and kind == "secret" else redact_url_password(inherited)) or parameter.default,
+        default=(HIDDEN if inherited and kind == "secret" else redact_configuration(inherited)) or parameter.default,
         choices=choices,
         first=first,
     )

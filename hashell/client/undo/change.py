@@ -28,7 +28,7 @@ from hashell.model.cib.merge import (
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.options.cluster import SET_BY_CLUSTER
-from hashell.model.secrets import redact_pair_value
+from hashell.model.secrets import mask_attribute
 
 _NAMED = 4
 _OPTIONS = "configuration/crm_config/cluster_property_set"
@@ -284,4 +284,4 @@ def _describe_nvpair(pair: Element, owner: str, *, is_gone: bool) -> str:
         if section is not None and section.tag == "crm_config"
         else (f"{section.tag} " if defaults and section is not None else f"{owner} ")
     )
-    return f"{subject}{pair.get('name')}" + (" unset" if is_gone else f"={redact_pair_value(pair)}")
+    return f"{subject}{pair.get('name')}" + (" unset" if is_gone else f"={mask_attribute(pair)}")

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from lxml.etree import _Element as Element
 
 from hashell.model.cib.merge import are_elements_equal
+from hashell.model.operation.failure_records import read_exit_reason
 from hashell.model.operation.history import is_failure, was_active
 from hashell.model.values.ids import base_name
 
@@ -24,7 +25,7 @@ def find_prior_failures(old: Element, new: Element, status: Element) -> tuple[st
         if was_active(history):
             running.add(name)
         for entry in filter(is_failure, history.iterchildren("lrm_rsc_op")):
-            reasons.setdefault(name, entry.get("exit-reason") or f"its {entry.get('operation')} failed")
+            reasons.setdefault(name, read_exit_reason(entry) or f"its {entry.get('operation')} failed")
     return tuple(
         f"{name}: {reasons[name]}" for name in _changed_primitives(old, new) if name in reasons and name not in running
     )

@@ -13,6 +13,7 @@ from lxml.etree import _Element as Element
 from hashell.grammar.constraint_text.pieces import Piece, Values, join_pieces, key
 from hashell.grammar.render.quoting import quote
 from hashell.grammar.syntax_tree import attributes
+from hashell.model.secrets import redact_value
 
 DATE = "date"
 # English wording of each test. `defined` and `not_defined` take no value.
@@ -138,7 +139,7 @@ def _describe_condition(values: Values, part: str) -> list[Piece]:
         said = {"in": _period, "spec": _calendar}.get(test, str)(value)
         return [Piece("the time", slots[0]), Piece(DATE_TESTS.get(test, test), slots[1]), Piece(said, slots[2])]
     found = [Piece(BUILT_IN.get(attribute, attribute), slots[0]), Piece(describe_operator(test), slots[1])]
-    return found if test in _ALONE else [*found, Piece(value, slots[2])]
+    return found if test in _ALONE else [*found, Piece(redact_value(attribute, value), slots[2])]
 
 
 def describe_operator(test: str) -> str:

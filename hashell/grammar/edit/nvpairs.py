@@ -30,6 +30,16 @@ def add_pair(cib: Cib, block: Element, name: str, value: str) -> None:
     etree.SubElement(block, "nvpair", id=ident, name=name, value=value)
 
 
+def refuse_mask(name: str, value: str, stored: str | None = None) -> None:
+    """Raise HashellError if a new value was copied from redacted output. `stored` is the value that it replaces."""
+    hides_stored = stored not in (None, value) and is_secret(name) and is_mask(value)
+    if is_redacted_value(value) or hides_stored:
+        mask = value if hides_stored else HIDDEN
+        raise object_error(
+            f"cannot set {name} to {mask}, the placeholder for a redacted secret", "enter the real value"
+        )
+
+
 def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, tag: str, own_set: bool = False) -> None:
     """Set a name/value pair on a configuration object, updating the existing nvpair if there is one.
 
@@ -38,12 +48,7 @@ def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, ta
     id `set_id`. Raises HashellError if the value is a mask copied from redacted output.
     """
     pair = find_pair(owner, tag, name)
-    hides_stored = pair is not None and is_secret(name) and is_mask(value) and value != pair.get("value")
-    if is_redacted_value(name, value) or hides_stored:
-        mask = value if hides_stored else HIDDEN
-        raise object_error(
-            f"cannot set {name} to {mask}, the placeholder for a redacted secret", "enter the real value"
-        )
+    refuse_mask(name, value, None if pair is None else pair.get("value"))
     sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
     if pair is not None:
         pair.set("value", value)

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import fnmatch
-
 from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.grammar.render.quoting import name_value, quote
 from hashell.grammar.syntax_tree import attributes
 from hashell.lightclass import dataclass, field
-from hashell.model.secrets import HIDDEN, PLACEHOLDER
 
 # Marks a line break with double indentation in the multi-line form.
 INNER = "\x1e"
@@ -20,18 +17,13 @@ INNER = "\x1e"
 class Style:
     """Rendering options: which values to redact, and which ids are referenced and must be shown."""
 
-    obscure: tuple[str, ...] = ()
+    obscure: tuple[str, ...] | None = None  #: globs of names to redact besides the secrets; None redacts nothing
+    aliased: frozenset[str] = frozenset()  #: the ids of nvpairs that are secret under another name
     referenced: frozenset[str] = frozenset()
     complete: bool = False  # include the ids of all referenced sets and values, even those that `show` omits
 
     def hides(self, name: str, value: str) -> bool:
-        """Return whether a parameter's value must be redacted in the output. `lrm://` reveals nothing."""
-        return value != PLACEHOLDER and any(fnmatch.fnmatchcase(name, pattern) for pattern in self.obscure)
-
-    def pair(self, name: str, value: str) -> str:
-        if self.hides(name, value):
-            return f'{name}="{HIDDEN}"'
-        return name_value(name, value)
+        return False
 
 
 @dataclass
@@ -128,8 +120,8 @@ def nvpair_text(element: Element, style: Style) -> str:
     if value is None:
         return name
     if style.complete and element.get("id") in style.referenced:
-        return f"${element.get('id')}:{style.pair(name, value)}"
-    return style.pair(name, value)
+        return f"${element.get('id')}:{name_value(name, value)}"
+    return name_value(name, value)
 
 
 def set_words(element: Element, style: Style) -> list[str]:

@@ -16,7 +16,7 @@ from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.lightclass import dataclass
-from hashell.model.secrets import redact_pair_value
+from hashell.model.secrets import mask_attribute
 from hashell.model.text.xml_format import canonical
 
 Key: TypeAlias = tuple[object, str, int]
@@ -320,7 +320,7 @@ def _build_conflict(mine: Element | None, theirs: Element | None) -> MergeConfli
     owner = owner_of(present)
     if present.tag == "nvpair":
         return MergeConflict(
-            owner, present.get("name", ""), *("" if one is None else redact_pair_value(one) for one in (theirs, mine))
+            owner, present.get("name", ""), *("" if one is None else mask_attribute(one) for one in (theirs, mine))
         )
     what = "" if present.get("id") == owner else f"{present.tag} {present.get('name') or ''}".strip()
     return MergeConflict(owner, what, *("" if one is None else _summarize(one) for one in (theirs, mine)))
@@ -328,6 +328,6 @@ def _build_conflict(mine: Element | None, theirs: Element | None) -> MergeConfli
 
 def _summarize(element: Element) -> str:
     """Format an element's nvpairs and attributes for a merge conflict message, with secrets redacted."""
-    values = [f"{pair.get('name')}={redact_pair_value(pair)}" for pair in element.iter("nvpair")]
+    values = [f"{pair.get('name')}={mask_attribute(pair)}" for pair in element.iter("nvpair")]
     values += [f"{name!s}={value!s}" for name, value in element.items() if name not in ("id", "name")]
     return " ".join(values) or "there"

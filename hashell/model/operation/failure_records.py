@@ -24,6 +24,7 @@ from hashell.model.operation.history import (
 )
 from hashell.model.operation.unfinished import AT_JOIN
 from hashell.model.result_codes import describe_agent_result, describe_failed_result
+from hashell.model.secrets import list_secret_values, redact_log_line
 from hashell.model.text.excerpts import extract_excerpt, summarize
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
@@ -44,9 +45,15 @@ def read_output(entry: etree._Element) -> str:
     return extract_excerpt(entry.get(OUTPUT, "")) if entry.get(OUTPUT_RUN) == identify_run(entry) else ""
 
 
+def read_exit_reason(entry: etree._Element) -> str:
+    """Return a history entry's exit reason for display. Pacemaker's executor stores it with any password in it."""
+    reason = entry.get("exit-reason", "")
+    return reason and redact_log_line(reason, list_secret_values(entry.getroottree().getroot()))
+
+
 def read_reason(entry: etree._Element) -> str:
     """Summarize a failed operation's history entry in one line: its exit reason and the most relevant output."""
-    return summarize(entry.get("exit-reason", ""), read_output(entry))
+    return summarize(read_exit_reason(entry), read_output(entry))
 
 
 def read_result(entry: etree._Element) -> str:
@@ -72,7 +79,7 @@ def read_failure(entry: etree._Element, node: str) -> Event:
         rc=rc,
         status=status,
         duration_ms=duration,
-        reason=entry.get("exit-reason"),
+        reason=entry.get("exit-reason") and read_exit_reason(entry),
         output=read_output(entry),
     )
 

@@ -8,7 +8,7 @@ word boundary.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Protocol
 
 _LONGEST = 16384
@@ -37,11 +37,15 @@ class Match(Protocol):
 
     def groups(self) -> tuple[str | None, ...]: ...
 
+    def span(self, number: int = 0, /) -> tuple[int, int]: ...
+
 
 class Pattern(Protocol):
     """A compiled regular expression."""
 
     def search(self, text: str, /) -> Match | None: ...
+
+    def finditer(self, text: str, /) -> Iterator[Match]: ...
 
     def sub(self, replacement: str | Callable[[Match], str], text: str, /) -> str: ...
 

@@ -7,13 +7,12 @@ from typing import Any
 
 from lxml.etree import _Element as Element
 
-from hashell.authoring.declarative_config.secret_masking import mask_attribute, mask_text
 from hashell.grammar.constraint_text.descriptions import sentence
 from hashell.grammar.edit.constraint_references import list_references
 from hashell.grammar.syntax_tree import CONSTRAINTS, RESOURCES, attributes
 from hashell.model.query import CibQuery
 from hashell.model.query.attributes import Attributes
-from hashell.model.secrets import HIDDEN, PLACEHOLDER, is_secret
+from hashell.model.secrets import mask_attribute, redact_configuration, redact_value
 
 
 def build_definitions(cib: Element, name: str) -> dict[str, Any]:
@@ -27,7 +26,7 @@ def build_definitions(cib: Element, name: str) -> dict[str, Any]:
     elements = [] if found is None else [found] if found.tag == "group" else list(found.iter(*RESOURCES))
     names = {element.get("id") for element in elements}
     constraints = [
-        {"id": each.get("id", ""), "text": mask_text(sentence(each))}
+        {"id": each.get("id", ""), "text": redact_configuration(sentence(each))}
         for each in cib.iterfind("configuration/constraints/*")
         if each.tag in CONSTRAINTS and names.intersection(list_references(each))
     ]
@@ -39,7 +38,7 @@ def _describe(query: CibQuery, resource: Element) -> dict[str, Any]:
     return {
         "id": resource.get("id", ""),
         "agent": query.agent(resource).spec if is_primitive else "",
-        "description": mask_text(resource.get("description", "")),
+        "description": redact_configuration(resource.get("description", "")),
         "parameters": list(_list_values(query.parameters(resource), resource)),
         "operations": [_describe_operation(operation) for operation in query.operations(resource)],
         "meta": list(_list_values(query.attributes(resource, "meta_attributes"), resource)),
@@ -50,11 +49,10 @@ def _list_values(values: Attributes, resource: Element) -> Iterator[dict[str, st
     """Yield every value that can take effect: those under rules, up to the first unconditional one."""
     for name in values:
         for setting in values.settings(name):
-            is_hidden = is_secret(name) and setting.value != PLACEHOLDER
             origin = "" if setting.owner is resource else f"from {setting.owner.get('id')}"
             yield {
                 "name": name,
-                "value": HIDDEN if is_hidden else mask_text(setting.value),
+                "value": redact_value(name, setting.value),
                 "note": ", ".join(filter(None, ("if its rule applies" if setting.conditional else "", origin))),
             }
             if not setting.conditional:

@@ -13,7 +13,6 @@ from prometheus_client.registry import Collector
 from hashell.client.sources import LiveSource
 from hashell.exporter.cluster_metrics import pacemaker_families
 from hashell.exporter.collector import ClusterCollector
-from hashell.model.secrets import HIDDEN, is_secret, redact_url_password
 from hashell.server.request_context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
 from hashell.server.views import View
@@ -41,10 +40,7 @@ class _ViewCollector(Collector):
             families = pacemaker_families(facts_of(snapshot.cib, Display(), int(snapshot.when), "hashell serve"))
         else:
             families = ClusterCollector(self.source, storage=False).collect()
-        for family in families:
-            for labels in (sample.labels for sample in family.samples if "value" in sample.labels):
-                labels["value"] = HIDDEN if is_secret(labels["name"]) else redact_url_password(labels["value"])
-            yield family
+        yield from families
 
 
 async def get_metrics(request: web.Request) -> web.Response:

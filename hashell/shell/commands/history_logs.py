@@ -16,11 +16,10 @@ from hashell.client.sources import Source, find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event, EventId
-from hashell.model.secrets import redact_configuration
+from hashell.model.secrets import redact_log_line
 from hashell.model.text.excerpts import find_further_lines
 from hashell.model.values import regular_expressions
 from hashell.model.values.dates import format_local_time
-from hashell.ra.redaction import redact_assignments
 from hashell.shell.session import Session
 from hashell.shell.voters import servers_by_id, voters_by_id
 from hashell.status.history import legacy_logs
@@ -194,7 +193,8 @@ def _pattern(text: str) -> regular_expressions.Pattern:
 
 def _print(session: Session, lines: list[LogLine]) -> None:
     if lines:
-        session.page(session.output.wrap_report(redact_configuration("\n".join(map(str, lines)))))
+        text = redact_log_line("\n".join(map(str, lines)), session_records(session).list_secrets())
+        session.page(session.output.wrap_report(text))
 
 
 def _check_nodes(found: Records, words: list[str]) -> list[str]:
@@ -240,15 +240,16 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
     found = session_records(session)
     nodes = _check_nodes(found, words[bool(how) :])
+    secrets = found.list_secrets()
     if how == "log":
         lines = found.events(nodes)
         _print(session, lines)
-        return [_redact(replace(line.event, when=line.when, text=line.text)) for line in lines if line.event]
+        return [_redact(replace(line.event, when=line.when, text=line.text), secrets) for line in lines if line.event]
     if not (lines := found.lines(nodes)):
         session.page(f"no log lines {describe_period(found)}: {found.suggest_wider_search()}")
         return []
     happened = merge_cluster_events(lines, resolve_log_names(session, found))
-    shown = [_redact(event) for event in (happened if how else happened[-_LAST:])]
+    shown = [_redact(event, secrets) for event in (happened if how else happened[-_LAST:])]
     session.page(
         "\n".join(f"{format_local_time(event.when)} {event.text}" for event in shown)
         or f"nothing happened {describe_period(found)}"
@@ -261,13 +262,13 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
     return shown
 
 
-def _redact(event: Event) -> Event:
+def _redact(event: Event, secrets: set[str]) -> Event:
     """Return a copy of a logged event with passwords redacted.
 
     Pacemaker and hashell 1.0 log agents' exit reasons unchanged, and these may contain passwords.
     """
-    fields = {name: redact_assignments(value) for name, value in event.fields.items()}
-    return replace(event, text=redact_assignments(event.text), fields=fields)
+    fields = {name: redact_log_line(value, secrets) for name, value in event.fields.items()}
+    return replace(event, text=redact_log_line(event.text, secrets), fields=fields)
 
 
 def resolve_log_names(session: Session, found: Records) -> Names:

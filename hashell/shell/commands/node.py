@@ -15,9 +15,11 @@ from hashell.grammar.edit.node_references import (
     find_exclusive_references,
     find_shared_references,
 )
+from hashell.grammar.edit.nvpairs import refuse_mask
 from hashell.grammar.editable_cib import Cib, unknown_node_error
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode
 from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import redact_value
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.actions import Action
@@ -66,7 +68,8 @@ def show(session: Session, words: list[str]) -> None:
         remote = cib.remote_node(name)
         kind = remote.words if remote is not None else node.get("type", "member")
         session.out(f"{node.get('uname')}({node.get('id')}): {kind}{state}")
-        attributes = dict(cib.query.attributes(node, "instance_attributes").items())
+        values = cib.query.attributes(node, "instance_attributes").items()
+        attributes = {key: redact_value(key, value, session.obscure_patterns()) for key, value in values}
         utilization = dict(cib.query.attributes(node, "utilization").items())
         identity = {"name": node.get("uname"), "id": node.get("id"), "state": states.get(name)}
         nodes.append({**identity, "attributes": attributes, "utilization": utilization})
@@ -253,7 +256,7 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         value = edit_nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
         if value is None:
             raise failed(f"{label} '{attribute}' of {name} is not set", reason="value-not-set")
-        session.out(f"scope=nodes name={attribute} value={value}")
+        session.out(f"scope=nodes name={attribute} value={session.output.redact_on_terminal(attribute, value)}")
     else:
         raise usage_error("node", f"{label} NODE set NAME VALUE | show NAME | delete NAME", given=len(words))
 
@@ -271,7 +274,7 @@ def _warn_if_ineffective(session: Session, cib: Cib, name: str, attribute: str, 
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
         message = (
             f"the new value has no effect yet: "
-            f"the status attribute {attribute}={other} overrides it until {name} restarts"
+            f"the status attribute {attribute}={redact_value(attribute, other)} overrides it until {name} restarts"
         )
         command = shlex.join(("node", "status-attr", name, "delete", attribute))
         session.tell(Warned(message=message, hint=f"`{command}` removes the overriding status attribute"))
@@ -292,10 +295,11 @@ def status_attr(session: Session, words: list[str]) -> None:
         value = next((text for node, text in values.items() if node.lower() == name.lower()), None)
         if value is None:
             raise failed(f"status attribute '{attribute}' of {name} is not set", reason="value-not-set")
-        session.out(f"scope=status name={attribute} value={value}")
+        session.out(f"scope=status name={attribute} value={session.output.redact_on_terminal(attribute, value)}")
         return
     if (verb == "set" and len(words) == 4) or verb == "delete":
         value = words[3] if verb == "set" else None
+        refuse_mask(attribute, value or "")
         # The attribute manager would store a value even for a nonexistent node.
         known = session.cib().node_names() if value is not None else [name]
         if name.lower() not in map(str.lower, known):

@@ -10,8 +10,8 @@ import re
 
 from hashell.lightclass import dataclass, field
 from hashell.model.operation import OperationResult
+from hashell.model.secrets import redact_configuration
 from hashell.ra.agent_types import AgentJob
-from hashell.ra.redaction import redact_assignments
 
 MAX_LINES = 40  #: for one action, and for a recurring one in each period
 MAX_LINE_LENGTH = 500
@@ -55,7 +55,7 @@ class AgentLog:
         elif job.action == "stop":
             self._periods = {key: period for key, period in self._periods.items() if key[0] != job.resource}
         prefix = f"agent output of {job.resource}_{job.action}_{round(job.interval * 1000)}"
-        return [(_choose_level(line), f"{prefix}: {_shorten(redact_assignments(line))}") for line in lines]
+        return [(_choose_level(line), f"{prefix}: {_shorten(redact_configuration(line))}") for line in lines]
 
     def _drop_repetitions(self, job: AgentJob, outcome: tuple[int, int], lines: list[str], now: float) -> list[str]:
         key = job.resource, job.action, job.interval

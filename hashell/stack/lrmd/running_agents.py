@@ -14,9 +14,10 @@ from hashell.model.events import EventId
 from hashell.model.faults import Fault, FaultId
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus
+from hashell.model.secrets import redact_configuration
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.exit_status import exit_reason, process_outcome
-from hashell.ra.redaction import redact_assignments, redact_values
+from hashell.ra.redaction import redact_values
 from hashell.ra.registry import AGENT_WORKING_DIRECTORY, AgentRegistry
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
@@ -115,7 +116,7 @@ class AgentRuns:
             log.log(level, "%s", text, extra={"event": event})
         if result.reason and result.reason == exit_reason(result.output):
             # Extracted again, because its length limit may have cut a secret in two.
-            return replace(result, reason=redact_assignments(exit_reason(output)), output=output)
+            return replace(result, reason=redact_configuration(exit_reason(output)), output=output)
         return replace(result, output=output)
 
     async def _alert(self, asked: RunAlert) -> None:
@@ -146,6 +147,6 @@ class AgentRuns:
         self._alert_results[fault] = max(newest, asked.run), has_failed
         if has_failed:
             last_line = redact_values(result.output, asked.env, ()).strip().rpartition("\n")[2]
-            report_fault(fault, cause + f" ({redact_assignments(last_line)})" * bool(last_line))
+            report_fault(fault, cause + f" ({redact_configuration(last_line)})" * bool(last_line))
         elif had_failed:
             report_fault(fault.end())

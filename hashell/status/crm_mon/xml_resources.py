@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.query.agent import read_agent
+from hashell.model.secrets import mask_attribute
 from hashell.stack.pengine import Role, Variant, is_active, is_disabled
 from hashell.status.listing.resource_line import is_lost, list_shown, pending_word, shown_role
 from hashell.status.listing.resource_list import configured_role_text, is_wanted
@@ -45,7 +46,7 @@ def add_resource(facts: Facts, parent: etree._Element, rsc: Resource) -> None:
 
 
 def _describe(facts: Facts, element: etree._Element, rsc: Resource, always: bool = False) -> None:
-    description = rsc.xml.get("description")
+    description = mask_attribute(rsc.xml, "description")
     if description and (always or facts.display.detail or facts.display.description):
         element.set("description", description)
 

@@ -13,7 +13,7 @@ from hashell.model.paf_holds import describe_wait
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus, OcfCode
-from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS, is_secret, redact_named_values
+from hashell.model.secrets import redact_value
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
@@ -118,7 +118,7 @@ def _find_blamed_parameters(params: Mapping[str, str], reason: str) -> str:
 
 
 def _format_parameter(name: str, value: str) -> str:
-    return f"{name}={HIDDEN if is_secret(name) else redact_named_values(value, SECRET_PARAMETERS, '=')}"
+    return f"{name}={redact_value(name, value)}"
 
 
 def _interpret(ws: WorkingSet, entry: etree._Element) -> str:

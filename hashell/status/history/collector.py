@@ -5,11 +5,13 @@ Python 3.6, which SLES 15 has. That version evaluates annotations, so newer ones
 
 Its single argument is a JSON object: `start` and `end` (epoch seconds), `inputs` (a directory), `logs` (glob patterns),
 `files`, `skip` (name patterns to omit), `units` (whose journal is read), `programs` (whose messages are taken from the
-journal, or else from `syslogs`, however they were started) and `commands` (name: argument list). The last archive
-member, `collected.json`, lists the unreadable paths.
+journal, or else from `syslogs`, however they were started), `commands` (name: argument list) and `secrets` (the
+directory of stored secrets, or ""). The last archive member, `collected.json`, lists the unreadable paths, and the
+secrets that the caller must redact.
 """
 
 import bz2
+import contextlib
 import fnmatch
 import getpass
 import glob
@@ -80,8 +82,18 @@ class Collector:
             "user": getpass.getuser(),
             "offset": time.localtime().tm_gmtoff,
             "now": time.time(),
+            "secrets": self.secrets(self.wanted.get("secrets", "")),
         }
         self.add("collected.json", json.dumps(about).encode(), time.time())
+
+    def secrets(self, folder: str) -> "list[str]":
+        """Return the values of the node's stored secrets, as far as this user can read them."""
+        values = []
+        for path in glob.glob(os.path.join(folder, "*", "*")) if folder else ():
+            if not path.endswith(".sign"):
+                with contextlib.suppress(OSError), open(path, encoding="utf-8", errors="replace") as file:
+                    values.append(file.read(1 << 16))
+        return values
 
     def hidden(self, pattern: str) -> "list[str]":
         """Record a glob pattern's directory as unreadable if it cannot be listed, and return [].

@@ -19,6 +19,7 @@ from typing import IO, Any, cast
 from hashell.client.host import Host
 from hashell.client.ssh import Login
 from hashell.lightclass import dataclass, field
+from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.status.history import collector
 from hashell.status.history.archives import unpack
@@ -65,6 +66,7 @@ class FetchRequest:
             "programs": list(PROGRAMS),
             "syslogs": list(SYSLOGS),
             "commands": {} if settings.embedded else self.commands,
+            "secrets": str(secrets_folder(settings.state_dir)),
         }
 
 
@@ -81,6 +83,7 @@ class FetchResult:
     user: str = ""
     size: int = 0
     offset: float | None = None  # the node's UTC offset in seconds
+    secrets: tuple[str, ...] = field(default=(), repr=False)  #: the node's stored secrets, to be redacted in its files
 
 
 def log_directories(settings: NodeSettings) -> list[Path]:
@@ -159,6 +162,8 @@ class HistoryFetcher:
                 unpack(tar, folder)
             self._progress(host.name, stream.count, True)
             about = json.loads((folder / "collected.json").read_bytes())
+            secrets = tuple(about.pop("secrets", ()))
+            (folder / "collected.json").write_text(json.dumps(about))
             return FetchResult(
                 host.name,
                 folder,
@@ -167,6 +172,7 @@ class HistoryFetcher:
                 user=about["user"],
                 size=stream.count,
                 offset=about["offset"],
+                secrets=secrets,
             )
         except _ReadTimeout as silence:
             process.kill()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 
 from lxml import etree
@@ -12,6 +13,7 @@ from lxml import etree
 from hashell.client.diagnostics import UnreadableFile, failed
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import list_secret_values
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse_document
 from hashell.model.values import regular_expressions
@@ -87,6 +89,15 @@ class Records:
                 if self.start <= when <= self.end:
                     found[node, path.name] = PeInput(path, node, match[1], int(match[2]), when)
         return sorted(found.values(), key=lambda one: (one.when, one.number))
+
+    def list_secrets(self) -> set[str]:
+        """Return the secrets that the logs may contain, as far as the period's first and last CIB reveal them."""
+        found: set[str] = set()
+        inputs = self.inputs()
+        for one in (*inputs[:1], *inputs[1:][-1:]):
+            with suppress(HashellError):
+                found |= list_secret_values(read_input(one.path))
+        return found
 
     def _saved_at(self, path: Path) -> float:
         """Return the time at which a scheduler input file was saved. Raises OSError.

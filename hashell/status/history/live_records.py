@@ -70,6 +70,11 @@ class LiveRecords(Records):
     _fetched: float = 0.0
     _since: float = float("inf")  # start of the fetched period
     _folder: Path | None = None
+    _secrets: set[str] = field(default_factory=set, repr=False)
+
+    def list_secrets(self) -> set[str]:
+        """Return the secrets that the logs may contain, including those that are stored on the nodes."""
+        return super().list_secrets() | self._secrets
 
     def renew(self, told: ProgressReporter, *, force: bool = False) -> list[FetchResult]:
         """Fetch the nodes' logs and scheduler inputs if the local copies are stale or start too late.
@@ -92,6 +97,7 @@ class LiveRecords(Records):
             with told([h.name for h in asked]) as progress:
                 answers = HistoryFetcher(FetchRequest(self.start, self.end), self._folder, progress).run(asked)
             self.places += [(a.node, [a.folder / "pengine"], logs_in(a.folder)) for a in answers if not a.problem]
+            self._secrets.update(secret for a in answers for secret in a.secrets)
             self.silent |= {a.node for a in answers if a.problem}
             fresh = [a for a in answers if a.node not in self._known]
             self._known |= {a.node for a in answers}

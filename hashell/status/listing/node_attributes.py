@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
+from hashell.model.secrets import redact_value
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
 from hashell.status.listing.node_list import node_title
@@ -20,9 +21,9 @@ _HIDDEN_PREFIXES = ("#", "fail-count", "last-failure")
 
 
 def shown_attributes(node: Node) -> dict[str, str]:
-    """Return a node's attributes sorted by name, without internal ones."""
+    """Return a node's attributes for display: sorted by name, without internal ones, and with secrets redacted."""
     return {
-        name: value
+        name: redact_value(name, value)
         for name, value in sorted(node.attrs.items())
         if name not in _HIDDEN and not name.startswith(_HIDDEN_PREFIXES)
     }

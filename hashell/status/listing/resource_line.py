@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import describe_exit_code
+from hashell.model.secrets import mask_attribute
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine import Entry, Role, Variant, current_node, parse_role
 from hashell.status.listing.display import Display
@@ -140,7 +141,7 @@ def primitive_line(
     if flags:
         text += f" ({', '.join(flags)})"
     if several or display.by_node or display.detail or display.description:
-        description = rsc.xml.get("description")
+        description = mask_attribute(rsc.xml, "description")
         if description:
             text += f" ({description})"
     if several and not display.by_node:

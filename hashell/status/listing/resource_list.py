@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.secrets import mask_attribute
 from hashell.stack.pengine import (
     ACTIVE,
     Role,
@@ -82,7 +83,7 @@ def _attributes(rsc: Resource, first: list[str]) -> str:
 
 
 def _description(rsc: Resource, display: Display) -> str:
-    text = rsc.xml.get("description") if display.detail or display.description else None
+    text = mask_attribute(rsc.xml, "description") if display.detail or display.description else None
     return f" ({text})" if text else ""
 
 

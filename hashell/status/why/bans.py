@@ -12,6 +12,7 @@ from hashell.grammar.constraint_text.rule_expressions import condition_text
 from hashell.lightclass import replace
 from hashell.model.data_records import describe_holders, find_holders
 from hashell.model.fencing_lease_policy.pending_stops import stopping_resource_of_ban
+from hashell.model.secrets import redact_value
 from hashell.model.values.rules import Context, evaluate
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine import INF, Variant, utilization_value
@@ -142,13 +143,16 @@ def rule_causes(case: SchedulerDecisions, id: str, node: Node) -> Iterator[Cause
     matches = evaluate(rule, Context(case.ws.now, node_attrs=node.attrs))
     for name in dict(tests):
         setter, value = find_setter(case.ws, name), node.attrs.get(name)
-        cause = Cause(kind="attribute", node=node.name, text=describe_value(case.ws, name, [node]), seen=value)
+        seen = value and redact_value(name, value)
+        cause = Cause(kind="attribute", node=node.name, text=describe_value(case.ws, name, [node]), seen=seen)
         if setter is not None and value is None:
             cause = replace(cause, remedy=f"why {setter.xml_id()} {node.name}")
         elif setter is not None:
             cause = replace(cause, first=f"repair what {setter.xml_id()} checks on {node.name}")
         elif name not in transient and not name.startswith("#"):
             for wanted in (each for key, each in tests if key == name and each is not None):
+                if redact_value(name, wanted) != wanted:
+                    continue  # the command would show a secret
                 if evaluate(rule, Context(case.ws.now, node_attrs={**node.attrs, name: wanted})) != matches:
                     remedy = shlex.join(["node", "attribute", node.name, "set", name, wanted])
                     likeness = SequenceMatcher(None, (value or "").lower(), wanted.lower()).ratio()

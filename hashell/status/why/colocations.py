@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from hashell.model.secrets import redact_value
 from hashell.stack.pengine import Role
 from hashell.stack.pengine.decision_log import Kind
 from hashell.status.why.explanation import Cause
@@ -51,7 +52,10 @@ class ColocationPartner:
 
     def _compare(self, node: Node) -> str:
         nodes = dict.fromkeys((*self._hosts, node))
-        values = (f"{each.attrs.get(self._attribute, 'unset')} on {each.name}" for each in nodes)
+        values = (
+            f"{redact_value(self._attribute, each.attrs.get(self._attribute, 'unset'))} on {each.name}"
+            for each in nodes
+        )
         return f"; {self._attribute} is {', '.join(values)}" if self._attribute else ""
 
     def cause(self, node: Node, **more: Any) -> Cause:

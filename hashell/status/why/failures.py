@@ -9,7 +9,7 @@ from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import package_of
 from hashell.grammar.checks.clones import find_uninterleaved
 from hashell.lightclass import replace
-from hashell.model.operation.failure_records import read_reason, read_result
+from hashell.model.operation.failure_records import read_exit_reason, read_reason, read_result
 from hashell.model.paf_holds import find_last_primary, is_hold
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import OcfCode
@@ -41,7 +41,7 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
     failure = _read(operation, rsc, entry.node)
     what = str(failure or f"an operation failed{f' on{at}' * bool(at)}")
     id = (operation.get("id") or "") if operation is not None else entry.id
-    reason = "" if operation is None else operation.get("exit-reason", "")
+    reason = "" if operation is None else read_exit_reason(operation)
     if entry.kind == Kind.FAILURE_BAN and (cause := find_rebuild_cause(reason)):
         text = f"it needs a rebuild on{at}: {cause}"
         return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
@@ -182,7 +182,7 @@ def _read(operation: _Element | None, rsc: Resource, node: Node | None) -> Failu
     if operation is None:
         return None
     where = operation.get("uname") or (node.name if node is not None else operation.get("on_node", "a node"))
-    reason = operation.get("exit-reason") or read_reason(operation) or infer_exit_reason(operation)
+    reason = read_exit_reason(operation) or read_reason(operation) or infer_exit_reason(operation)
     result = read_result(operation) + f" ({reason})" * bool(reason)
     return Failure(base_name(rsc.xml_id()), operation.get("operation", "operation"), where, result)
 

@@ -12,8 +12,8 @@ from hashell.client.host import Host
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agent import read_agent
-from hashell.model.secrets import is_secret
-from hashell.ra.redaction import redact_log_line, redact_values
+from hashell.model.secrets import is_secret, list_secret_values, redact_log_line
+from hashell.ra.redaction import redact_values
 from hashell.stack.pengine import find_resource, parameters
 from hashell.status.history.evidence import Window, find_usual, list_words, read_message, select_evidence
 from hashell.status.history.log_parser import LogLine
@@ -58,7 +58,7 @@ def add_evidence(explanation: Explanation, cib: _Element, hosts: Sequence[Host])
     ws = CauseTracer(cib, None).ws
     online = {node.name for node in ws.nodes if node.online}
     limited = {h.name: replace(h, seconds=_SECONDS if h.name in online else _SECONDS_IF_ABSENT) for h in hosts}
-    secrets = {pair.get("value", "") for pair in cib.iter("nvpair") if is_secret(pair.get("name", ""))}
+    secrets = list_secret_values(cib)
     answers = list(explanation.answers)
     with ThreadPoolExecutor() as pool:
         jobs = {}

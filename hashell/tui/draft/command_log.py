@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.grammar.syntax_tree import Statement
 from hashell.lightclass import dataclass
-from hashell.model.secrets import HIDDEN, is_secret, redact_configuration, redact_secret_argument
+from hashell.model.secrets import redact_configuration, redact_words
 from hashell.model.values.dates import format_local_time
 
 COMMIT = "configure commit"
@@ -101,30 +101,9 @@ def command_for_statements(statements: Sequence[Statement], replaces: bool) -> s
     One new object gives `configure …`; anything else gives `configure load update`.
     """
     texts = [
-        " ".join(shlex.quote(_redact_word(word.text)) for word in statement.words)
-        or redact_configuration(statement.source)
+        shlex.join(redact_words([word.text for word in statement.words])) or redact_configuration(statement.source)
         for statement in statements
     ]
     if len(texts) == 1 and not replaces:
         return f"configure {texts[0]}"
     return "configure load update - <<'.'\n" + "\n".join(texts) + "\n."
-
-
-def redact_command(command: str) -> str:
-    """Return a command with its secrets redacted, including values in the form `set NAME VALUE`."""
-    command = redact_secret_argument(command)
-    try:
-        words = shlex.split(command)
-    except ValueError:
-        return " ".join(map(_redact_word, command.split()))
-    shown = [_redact_word(word) for word in words]
-    for index in range(2, len(words) - 1):
-        name = words[index].rpartition(".")[2]
-        if words[index - 1] == "set" and is_secret(name) and words[0] != "corosync":
-            shown[index + 1] = HIDDEN
-    return command if shown == words else shlex.join(shown).replace(f"'{HIDDEN}'", HIDDEN)
-
-
-def _redact_word(word: str) -> str:
-    name, equals, _ = word.partition("=")
-    return f"{name}={HIDDEN}" if equals and is_secret(name) else redact_configuration(word)

@@ -20,7 +20,7 @@ from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes
 from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
 from hashell.authoring.validation import is_fatal
-from hashell.authoring.workspace import Workspace, WorkspaceOptions
+from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
 from hashell.grammar.checks.objects import check
 from hashell.grammar.configuration import Configuration
@@ -34,7 +34,6 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import MergeConflict, merge
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.hazards import Hazard
-from hashell.model.secrets import SECRET_PARAMETERS
 from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
 from hashell.stack.limited_reads import read_text
@@ -118,7 +117,7 @@ class Draft:
     ) -> None:
         self.notes = Notes(connection)
         self._connection, self._active = connection, active
-        self._space = Workspace(connection, self.notes, WorkspaceOptions(hidden=SECRET_PARAMETERS))
+        self._space = Workspace(connection, self.notes)
         self._done: list[LoggedCommand] = []
         self._undone: list[LoggedCommand] = []
         self._marks: tuple[Element, Element, dict[str, str]] | None = None
@@ -364,7 +363,7 @@ class Draft:
     def save(self, path: Path) -> None:
         """Write the whole configuration as text, which `configure load update FILE` reads."""
         try:
-            write_atomically(path, self.config.show(reveal=True) + "\n")
+            write_atomically(path, self.config.show(reveal=True) + "\n", mode=0o600)
         except OSError as error:
             raise HashellError(UnwritableCib(path=str(path), reason=error.strerror or str(error))) from None
 

@@ -21,7 +21,7 @@ from hashell.client.transition_progress import POLL_SECONDS
 from hashell.client.undo.change import Change
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import redact_configuration
+from hashell.model.secrets import redact_command
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import Action, edit_copy
 from hashell.status.dashboard.board import NodeView, ResourceView
@@ -37,7 +37,7 @@ from hashell.tui.cluster_changes.preview import (
 )
 from hashell.tui.cluster_changes.prompts import change_label, command_warning, describe_rollback, prompt_for
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.draft.command_log import ROLLBACK, redact_command
+from hashell.tui.draft.command_log import ROLLBACK
 from hashell.tui.key_handlers.monitor_base import MonitorBase
 from hashell.tui.screens.commit_confirm import TOO_LATE, FromElsewhere, PendingRollback, StillThere
 from hashell.tui.screens.dialogs import Choose, Confirm, PreviewStream, TypeName, if_answered
@@ -209,7 +209,7 @@ class ClusterActions(MonitorBase):
             planned,
         )
         if said is not None:
-            said = redact_configuration(said)
+            said = view.redact(said)
             if said.count("\n") > _TOAST_LINES:
                 self.push_screen(Page(shown, said.splitlines()))
             else:

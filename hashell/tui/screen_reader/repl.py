@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import redact_configuration
+from hashell.model.secrets import redact_command
 from hashell.operations.actions import edit_copy
 from hashell.status.dashboard.notices import format_problem_count
 from hashell.status.dashboard.problem import Problem
@@ -31,7 +31,7 @@ from hashell.tui.cluster_changes.preview import (
 from hashell.tui.cluster_changes.prompts import change_label, command_warning, describe_rollback, prompt_for
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.data_sources.clusters import MonitorTarget
-from hashell.tui.draft.command_log import ROLLBACK, redact_command
+from hashell.tui.draft.command_log import ROLLBACK
 from hashell.tui.endpoints import build_feed
 from hashell.tui.screen_reader.commands import ACTIONS, PROMPT_COMMANDS, QUERIES, TABS, help_lines, parse_action
 from hashell.tui.screen_reader.formatting import (
@@ -268,7 +268,7 @@ class PlainMonitor:
         meant = await classify_command(command)
         name, planned = meant.subject if meant.grave else "", planned_command(command, meant, self.view.live.ring)
         if meant.is_open if self._read_only else meant.tells:
-            self.say(redact_configuration(await operator.run(command, None)).splitlines())
+            self.say(self.view.redact(await operator.run(command, None)).splitlines())
         elif self._read_only:
             self._say("This view is read-only.")
         elif await self._confirm(f"Run the command {redact_command(command)}?", command_warning(meant), planned, name):
@@ -327,7 +327,7 @@ class PlainMonitor:
                     await self._await_confirmation(back)
             view.note(command, began)
             await self.feeds[self.views.index(view)].catch_up()
-            self.say(redact_configuration(said).splitlines() if isinstance(said, str) else ())
+            self.say(view.redact(said).splitlines() if isinstance(said, str) else ())
             self._say("Done." if self._under_way == [name] else f"Done: {name}.")
         except HashellError as error:
             self.say(str(error).splitlines())

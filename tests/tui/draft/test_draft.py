@@ -15,8 +15,7 @@ from hashell.client.sources import FileSource
 from hashell.client.undo.change import revert_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import HIDDEN
-from hashell.tui.draft.command_log import redact_command
+from hashell.model.secrets import HIDDEN, redact_command
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.store import DraftStore
 from tests.authoring.connections import close_connections  # noqa: F401

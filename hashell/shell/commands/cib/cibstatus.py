@@ -17,6 +17,7 @@ from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
 from hashell.model.query import CibQuery
+from hashell.model.secrets import copy_redacted
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse_document, pretty
 from hashell.model.values.scalars import boolean, is_true
@@ -81,7 +82,7 @@ def save(session: Session, words: list[str]) -> None:
         raise failed(f"{path} already exists and is not a CIB", "name another file", reason="file-exists")
     base = there if there is not None else session.workspace.config.root if trial.live else trial.cib
     try:
-        write_atomically(path, pretty(trial.apply_to(base)))
+        write_atomically(path, pretty(trial.apply_to(base)), mode=0o600)
     except OSError as error:
         raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
     session.note(f"{path} written")
@@ -102,11 +103,11 @@ def show(session: Session, words: list[str]) -> None:
     if words == ["changed"]:
         if (quorum := trial.cib.get("have-quorum", "0")) != trial.original.get("have-quorum", "0"):
             session.out(f"quorum {str(is_true(quorum)).lower()}")
-        before, after = _status_xml(trial.original).splitlines(), _status_xml(trial.cib).splitlines()
+        before, after = (_status_xml(copy_redacted(cib)).splitlines() for cib in (trial.original, trial.cib))
         for line in list(difflib.unified_diff(before, after, lineterm=""))[2:]:
             session.out(line)
         return
-    session.out(_status_xml(trial.cib).rstrip("\n"))
+    session.out(_status_xml(copy_redacted(trial.cib)).rstrip("\n"))
 
 
 def _inject(session: Session, **changes: object) -> None:

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from lxml.etree import _Element as Element
 
+from hashell.authoring.declarative_config.secret_masking import require_restored_secrets
 from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit import objects
@@ -76,7 +77,7 @@ def edit(session: Session, words: list[str]) -> None:
 
 def filter_(session: Session, words: list[str]) -> None:
     """Pipe the selected objects through a shell command, and replace them with its output."""
-    as_xml, elements, text = _selection(session, words[1:], one_line=True)
+    as_xml, elements, text = _selection(session, words[1:], for_program=True)
     try:
         result = subprocess.run(  # noqa: S602
             words[0], shell=True, input=text + "\n", capture_output=True, errors="surrogateescape"
@@ -96,14 +97,17 @@ def filter_(session: Session, words: list[str]) -> None:
         replace_selection(session, elements, result.stdout, as_xml)
 
 
-def _selection(session: Session, words: list[str], one_line: bool = False) -> tuple[bool, list[Element], str]:
+def _selection(session: Session, words: list[str], *, for_program: bool = False) -> tuple[bool, list[Element], str]:
+    """Return whether XML was asked for, the selected objects and their text. Only a program gets the secrets."""
     space = session.workspace
     as_xml = words[:1] == ["xml"]
     chosen = select(space.config, words[1:] if as_xml else words, space.original)
     elements = space.config.objects() if chosen is None else chosen
     if as_xml:
-        return True, elements, pretty(space.config.show_xml(chosen))
-    return False, elements, space.config.show(elements, reveal=True, one_line=one_line)
+        return True, elements, pretty(space.config.show_xml(chosen, reveal=for_program))
+    if for_program:
+        return False, elements, space.config.show(elements, reveal=True, one_line=True)
+    return False, elements, space.config.show_both(elements)[1]
 
 
 def run_editor(command: list[str], path: str) -> None:
@@ -144,6 +148,7 @@ def replace_selection(session: Session, elements: list[Element], text: str, as_x
         _refuse_unselected_ids(session, known, statements)
         statements = convert_legacy(space.config, statements)
         apply_statements(space.config, statements, Mode.EDIT)
+        require_restored_secrets(space.config, before)
         kept = {(s.is_node, s.id or "fencing_topology") for s in statements}
         gone = [name for is_node, name in known if (is_node, name) not in kept]
         cib = Cib(space.config.root)

@@ -40,7 +40,7 @@ def show(session: Session, words: list[str]) -> None:
             return
         elements = select(space.config, specs, space.original)
         if as_xml:
-            document = space.config.show_xml(elements, obscure=space.config.obscure if hidden else ())
+            document = space.config.show_xml(elements)
             session.out('<?xml version="1.0" ?>\n' + pretty(document).rstrip("\n"))
             return
         text = space.config.show(elements)
@@ -90,7 +90,7 @@ def get_property(session: Session, words: Arguments) -> None:
             )
         if truth:
             value = "true" if is_true(value) else "false"
-        session.output.print_value(value or "")
+        session.output.print_value(session.output.redact_on_terminal(name, value or ""))
 
 
 def validate_all(session: Session, words: list[str]) -> ExitCode:
@@ -393,13 +393,13 @@ def save(session: Session, words: list[str]) -> None:
     space = session.workspace
     elements = select(space.config, specs, space.original)
     if as_xml:
-        text = '<?xml version="1.0" ?>\n' + pretty(space.config.show_xml(elements))
+        text = '<?xml version="1.0" ?>\n' + pretty(space.config.show_xml(elements, reveal=True))
     else:
         text = space.config.show(elements, reveal=True) + "\n"
     if path == "-":
         sys.stdout.write(text)
         return
     try:
-        write_atomically(Path(path), text)
+        write_atomically(Path(path), text, mode=0o600)
     except OSError as error:
         raise HashellError(UnreadableFile(path=path, reason=error.strerror or str(error))) from None

@@ -5,7 +5,6 @@ Its options are compatible with `crm report`.
 
 from __future__ import annotations
 
-import bz2
 import os
 import platform
 import re
@@ -20,8 +19,8 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import SECRET_NAMES, redact_configuration, redact_named_values
-from hashell.model.text.xml_format import decompress_cib, pretty
+from hashell.model.secrets import SECRET_NAMES, redact_named_values
+from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.regular_expressions import PatternError
 from hashell.settings import cache_dir
@@ -35,9 +34,10 @@ from hashell.status.history.cache import create_process_dir
 from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher
 from hashell.status.history.live_records import hosts_with_records, named_hosts
 from hashell.status.history.log_parser import Clock, clip_log
+from hashell.status.history.report_redaction import redact_report
 from hashell.status.time_formats import parse_time
 
-# The commands to run on each host, by the name of their output file.
+# The commands to run on each host, by the name of their output file. `ps` omits arguments, which may be passwords.
 _STATE = {
     "crm_mon.txt": ["crm_mon", "-1rf"],
     "quorum.txt": ["corosync-quorumtool", "-s"],
@@ -47,7 +47,7 @@ _STATE = {
         "sh",
         "-c",
         "for c in 'hashell --version' 'python3 --version' 'uname -a' uptime 'cat /etc/os-release' 'free -m' 'df -h' "
-        "'ip address' 'ps -eo pid,ppid,stat,rss,etime,args'; do echo \"# $c\"; $c 2>&1; echo; done",
+        "'ip address' 'ps -eo pid,ppid,stat,rss,etime,comm'; do echo \"# $c\"; $c 2>&1; echo; done",
     ],
     "packages.txt": [
         "sh",
@@ -91,10 +91,11 @@ def report(session: Session, words: Arguments) -> None:
             if not any(list(answer.folder.glob(name)) for answer in there):
                 session.tell(Warned(message=f"no node has a log file that matches {pattern}"))
         for answer in there:
-            _trim_and_redact(answer, options)
+            _trim_logs(answer, options)
         _write_cluster_state(session, top, options)
         _copy_crash_files(top, options)
         _write_gaps(top, answers)
+        redact_report(top, options.patterns, [secret for answer in there for secret in answer.secrets])
         if "v" in options.flags:
             for path in sorted(p for p in top.rglob("*") if p.is_file()):
                 session.out(f"{path.stat().st_size:>10} {path.relative_to(work)}")
@@ -171,48 +172,15 @@ def _store_report(top: Path, options: ReportOptions) -> None:
 # Report contents
 
 
-def _trim_and_redact(answer: FetchResult, options: ReportOptions) -> None:
-    """Trim the logs collected from a node to the report's time range, and redact secrets in its files."""
+def _trim_logs(answer: FetchResult, options: ReportOptions) -> None:
+    """Trim the logs collected from a node to the report's time range."""
     clock = Clock(answer.offset)
-    for path in sorted(p for p in answer.folder.rglob("*") if p.is_file() and p.name != "collected.json"):
+    for path in sorted(p for p in answer.folder.rglob("*.log*") if p.is_file()):
         stat, data = path.stat(), path.read_bytes()
-        if path.parent.name == "pengine":
-            new = _redact_input(data, options)
-        elif b"\0" in data[:4096]:
-            continue
-        else:
-            text = data.decode("utf-8", "replace")
-            if ".log" in path.name:
-                text = clip_log(text, clock, stat.st_mtime, options.start, options.end)
-            elif path.name == "corosync.conf":
-                text = _redact_key(text)
-            new = _redact(text, options, is_log=".log" in path.name).encode()
-        path.write_bytes(new)
-        os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
-
-
-def _redact_key(conf: str) -> str:
-    """Redact any inline encryption key in the text of corosync.conf."""
-    return re.sub(r"(?m)^(\s*key\s*:\s*).*$", r"\1******", conf)
-
-
-def _redact(text: str, options: ReportOptions, *, is_log: bool = False) -> str:
-    """Redact sensitive values in a file's text for a troubleshooting report.
-
-    These are the values selected by the report's patterns and, in CIBs and logs, secret agent parameters.
-    """
-    return redact_named_values(
-        redact_configuration(text) if is_log or text.lstrip().startswith("<") else text, options.patterns
-    )
-
-
-def _redact_input(data: bytes, options: ReportOptions) -> bytes:
-    try:
-        text = decompress_cib(data).decode("utf-8", "replace")
-    except (OSError, ValueError):
-        return b""  # half written
-    new = _redact(text, options).encode()
-    return bz2.compress(new) if data.startswith(b"BZh") else new
+        if b"\0" not in data[:4096]:
+            text = clip_log(data.decode("utf-8", "replace"), clock, stat.st_mtime, options.start, options.end)
+            path.write_bytes(text.encode())
+            os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
 
 
 def _write_cluster_state(session: Session, top: Path, options: ReportOptions) -> None:
@@ -236,12 +204,11 @@ def _write_cluster_state(session: Session, top: Path, options: ReportOptions) ->
     except HashellError as error:
         (top / "status.txt").write_text(f"{error}\n")
         return
-    (top / "status.txt").write_text(redact_named_values(report, options.patterns))
-    configuration = redact_configuration(Configuration(cib).show())
-    (top / "configuration.crm").write_text(redact_named_values(configuration, options.patterns) + "\n")
-    (top / "cib.xml").write_text(_redact(pretty(cib), options))
+    (top / "status.txt").write_text(report)
+    (top / "configuration.crm").write_text(Configuration(cib).show() + "\n")
+    (top / "cib.xml").write_text(pretty(cib))
     if "Q" not in options.flags:
-        (top / "health.txt").write_text(redact_named_values(_health(session), options.patterns))
+        (top / "health.txt").write_text(_health(session))
 
 
 def _health(session: Session) -> str:
@@ -263,7 +230,7 @@ def _copy_crash_files(top: Path, options: ReportOptions) -> None:
     """
     for path in cache_dir(os.environ).glob("crash/*.txt"):
         if options.start <= path.stat().st_mtime <= options.end:
-            (top / path.name).write_text(redact_named_values(path.read_text(errors="replace"), options.patterns))
+            shutil.copyfile(path, top / path.name)
 
 
 def _write_gaps(top: Path, answers: list[FetchResult]) -> None:

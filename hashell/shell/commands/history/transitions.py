@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import copy
 import difflib
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.grammar.configuration import Configuration
-from hashell.model.secrets import redact_configuration
+from hashell.model.secrets import list_secret_values, redact_log_line, redact_tree
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
 from hashell.shell.command_definitions.cibstatus import PREVIEW_WORDS
@@ -78,7 +79,7 @@ def transition(session: Session, words: list[str]) -> None:
         else:
             log, _ = TransitionLog(found.lines()).of(one.name, one.when)
             if verb == "log":
-                session.page(redact_configuration("\n".join(map(str, found.filter_verbose(log)))))
+                session.page(redact_log_line("\n".join(map(str, found.filter_verbose(log))), found.list_secrets()))
             else:
                 session.out(" ".join(tags(log, one.name)))
         return
@@ -102,9 +103,10 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
     print_scores(session, cib, words, None)
     if "actions" in words:
         return
+    secrets = found.list_secrets()
     for entry in TransitionLog(found.lines()).of(one.name, one.when)[0]:
         if is_step(entry):
-            session.out(f"  {entry}")
+            session.out(redact_log_line(f"  {entry}", secrets))
 
 
 def _save(session: Session, one: PeInput, name: str) -> None:
@@ -178,7 +180,9 @@ def configuration_lines(session: Session, word: str, status: bool) -> list[str]:
     With `status`, return the whole CIB as XML instead. Raises HashellError.
     """
     cib = session.connection.read_cib() if word == "live" else read_input(session_records(session).choose(word).path)
-    return (pretty(cib) if status else redact_configuration(Configuration(cib).show())).rstrip("\n").split("\n")
+    cib = copy.deepcopy(cib)
+    redact_tree(cib, session.obscure_patterns(), list_secret_values(cib))
+    return (pretty(cib) if status else Configuration(cib).show()).rstrip("\n").split("\n")
 
 
 def diff(session: Session, words: list[str]) -> None:

@@ -10,6 +10,7 @@ from hashell.authoring.wizards import Wizard, load_wizard, wizard_names
 from hashell.client.diagnostics import failed
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import redact_data
 from hashell.model.text.input_limits import MAX_NESTING
 from hashell.shell.commands.script import wizards
 from hashell.shell.session import Session
@@ -49,7 +50,7 @@ def _answer(session: Session, request: str) -> ExitCode:
 
 
 def _print_json(session: Session, value: object) -> None:
-    session.out(json.dumps(value))
+    session.out(json.dumps(redact_data(value)))
 
 
 def _head(wizard: Wizard) -> dict[str, str]:

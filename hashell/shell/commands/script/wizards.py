@@ -9,6 +9,7 @@ from hashell.grammar.edit.statements import Mode
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import redact_configuration, redact_value
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.commit import commit_workspace
 from hashell.shell.command_table import load_handler
@@ -121,7 +122,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     if request.prepares:
         return ExitCode(load_handler("cluster.preparation:run_with_preparation")(session, wizard, given, commit=commit))
     text = wizard.generate(given)
-    session.out(text.rstrip("\n"))
+    session.out(redact_configuration(text).rstrip("\n"))
     session.out()
     try:
         return apply_text(session, text, wizard.name, commit=commit)
@@ -142,7 +143,7 @@ def _ask_missing(session: Session, wizard: Wizard, given: dict[str, str]) -> Non
                 raise HashellError(Note(message="nothing was done")) from None
             problem = parameter.problem(answer) if answer else ""
             if problem:
-                print(f"{answer} {problem}")
+                print(f"{redact_value(parameter.name, answer)} {problem}")
             else:
                 given[parameter.name] = answer
 

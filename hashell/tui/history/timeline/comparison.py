@@ -68,8 +68,8 @@ def compare_states(old: State, new: State) -> list[str]:
 
 def diff_configurations(old: etree._Element, new: etree._Element) -> list[str]:
     """Return a unified diff of two configurations in crm syntax, with secrets masked."""
-    texts = [_configuration(cib).show(reveal=True) for cib in (old, new)]
-    before, after = (text.splitlines() for text in texts)
+    texts = [_configuration(cib).show_both() for cib in (old, new)]
+    before, after = (plain.splitlines() for plain, _ in texts)
     lines = redact_diff(difflib.unified_diff(before, after, lineterm="", n=1), *texts)[2:]
     return [line.replace("\t", "    ") for line in lines if not line.startswith("@@")]
 

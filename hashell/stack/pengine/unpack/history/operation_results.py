@@ -7,6 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from hashell.model.operation import effective_rc
+from hashell.model.operation.failure_records import read_exit_reason
 from hashell.model.operation.history import RECOVERED_BY
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import ms_to_s
@@ -332,6 +333,8 @@ def _record_failed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> N
     entry.xml.set("rsc_id", rsc.id)
     copy = deepcopy(entry.xml)
     copy.tail = None
+    if copy.get("exit-reason"):  # the list is for display, and the copy has no access to the CIB's secrets
+        copy.set("exit-reason", read_exit_reason(entry.xml))
     ws.failed.append(copy)
 
 

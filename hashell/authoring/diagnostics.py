@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from hashell.client.diagnostics import Note, Warned
+from hashell.grammar.diagnostics import CheckWarning
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.hazards import Hazard
 
@@ -40,6 +41,13 @@ class UnfencedData(Warned):
 
     code: ClassVar[str] = "H121"
     hazard: ClassVar[Hazard] = Hazard.UNFENCED_DATA
+
+
+class UnsafeSetting(CheckWarning):
+    """A cluster option or a fence device could lose data, run a resource twice or fence the wrong server."""
+
+    code: ClassVar[str] = "H123"
+    hazard: Hazard
 
 
 class RecordsKept(Note):

@@ -4,21 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.authoring.diagnostics import UnfencedData
 from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.diagnostics import Diagnostic
-from hashell.model.fencing_lease_policy.agent_traits import Trait, trait_of
-from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
-from hashell.model.start_alone import list_replicated
 
 _HARM = "a lost node can hold its services indefinitely"
-#: The types of `Filesystem` that hold no data of their own, or whose server coordinates the nodes that mount them.
-_SAFE_FILESYSTEMS = frozenset(
-    {"ceph", "cifs", "glusterfs", "lustre", "nfs", "nfs4", "none", "overlay", "smbfs", "tmpfs"}
-)
 
 
 def check_fencing_loss(before: Cib, after: Cib) -> Iterator[Diagnostic]:
@@ -48,39 +40,6 @@ def check_unused_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
     if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):
         message = f"has no effect while fencing is disabled (stonith-enabled): {_HARM}"
         yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to enable fencing")
-
-
-def check_unfenced_data(before: Cib | None, after: Cib) -> Iterator[Diagnostic]:
-    """Yield a warning if a change leaves shared or replicated data without fencing.
-
-    The change may add the resource, or take the fencing away. Without `before`, the warning names all such data.
-    """
-    unfenced = _list_unfenced_data(after.query)
-    known = _list_unfenced_data(before.query) if unfenced and before is not None else []
-    if not (names := ", ".join(name for name in unfenced if name not in known)):
-        return
-    if is_fencing_enabled(after.query):
-        cause, hint = "the meta attribute `requires` waives fencing", "remove that attribute"
-    else:
-        cause, hint = "fencing is disabled", "`help Fencing` shows how to enable fencing"
-    harm = "after a network failure, two nodes can write to it at once, which corrupts the data or loses writes"
-    yield UnfencedData(message=f"the data of {names} is shared or replicated, but {cause}: {harm}", hint=hint)
-
-
-def _list_unfenced_data(query: CibQuery) -> list[str]:
-    """Return the primitives with shared or replicated data that the cluster would recover without fencing."""
-    replicated, has_fencing = set(list_replicated(query)), is_fencing_enabled(query)
-    found = []
-    for primitive in query.primitives():
-        agent = query.agent(primitive)
-        if primitive not in replicated and trait_of(agent) is not Trait.DATA:
-            continue
-        if agent.type == "Filesystem" and query.parameters(primitive).get("fstype") in _SAFE_FILESYSTEMS:
-            continue
-        requires = {value.lower() for value in query.meta(primitive).possible("requires")}
-        if not has_fencing or requires & {"nothing", "quorum"}:
-            found.append(primitive.get("id", ""))
-    return found
 
 
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:

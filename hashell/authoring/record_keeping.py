@@ -10,9 +10,7 @@ from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.comparison import compute_signature
 from hashell.authoring.diagnostics import RecordOverridden, RecordsKept
-from hashell.authoring.fencing_warnings import check_unfenced_data
 from hashell.client.diagnostics import Warned
-from hashell.grammar.editable_cib import Cib
 from hashell.grammar.record_merge import may_differ, merge_records
 from hashell.grammar.syntax_tree import substitute
 from hashell.lightclass import dataclass, field
@@ -77,11 +75,6 @@ def name_commands(keys: Iterable[RecordKey]) -> str:
 def advise_restoring(current: Element, wanted: Element) -> str:
     """Return the remedy for a rollback that would have changed only data records."""
     return f"to restore a value, name it in {name_commands(list_changed_keys(current, wanted))}"
-
-
-def check_data(before: Element, after: Element) -> list[Diagnostic]:
-    """Return the warnings that a change overrides data records, or leaves data without fencing."""
-    return [*check_overrides(before, after), *check_unfenced_data(Cib(before), Cib(after))]
 
 
 def check_overrides(before: Element, after: Element, *, transient: bool = False) -> Iterator[Diagnostic]:

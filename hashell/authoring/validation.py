@@ -39,7 +39,7 @@ class Validation:
     def run(self, everything: bool) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Return (errors that nothing overrides, other problems), for the changed objects or for `everything`."""
         from hashell.authoring.duplicate_addresses import check_duplicate_addresses
-        from hashell.authoring.fencing_warnings import check_fencing_loss, check_unfenced_data
+        from hashell.authoring.fencing_warnings import check_fencing_loss
         from hashell.grammar.checks.host_files import check_files_exist, check_interfaces_exist
         from hashell.grammar.checks.objects import check
         from hashell.grammar.checks.schema_rules import find_schema_errors
@@ -57,12 +57,20 @@ class Validation:
             *check_duplicate_addresses(self.original, self.config),
             *check_fencing_loss(self.original, self.config),
         ]
-        if everything:  # a commit announces only the data that it exposes
-            found += check_unfenced_data(None, self.config)
+        if everything:  # a commit judges its hazards itself
+            found += self._list_hazards()
         errors, warnings = find_schema_errors(self.config)
         known = find_schema_errors(self.original)[1] if warnings and not everything else []
         found += [warning for warning in warnings if warning not in known]
         return [*errors, *masks], [each for each in found if each not in masks]
+
+    def _list_hazards(self) -> list[Diagnostic]:
+        """Return all hazards of the working copy. Those that the cluster already has are never errors."""
+        from hashell.authoring.hazard_checks import find_hazards
+
+        new = list(find_hazards(self.original, self.config, self.agents))
+        every = find_hazards(None, self.config, self.agents)
+        return [each if each in new or not isinstance(each, OneNodeOnly) else each.as_warning() for each in every]
 
     def find_new_masks(self) -> list[Diagnostic]:
         """Return an error for each placeholder from redacted output that a commit would store in place of a secret."""
@@ -105,14 +113,12 @@ class Validation:
 
     def _downgrade_existing_errors(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """Downgrade errors that the cluster already has to warnings, so that they do not block other changes."""
-        from hashell.grammar.checks.clones import check_unsafe_clones
         from hashell.grammar.checks.objects import check_value_types
 
-        if not any(isinstance(f, (UnusableValue, OneNodeOnly)) for f in found):
+        if not any(isinstance(f, UnusableValue) for f in found):
             return found
         objects = list(self.original.objects())
         old = [f for element in objects for f in check_value_types(self.original, element)]
-        old += check_unsafe_clones(self.original, objects)
         return [downgrade_to_warning(f) if f in old else f for f in found]
 
     def _downgrade_cycles(self, found: list[Diagnostic]) -> list[Diagnostic]:

@@ -384,9 +384,8 @@ class Workspace:
         if shown is not None:
             _require_same_configuration(shown, self.config.root)
         self._refused = text
-        cluster = self._connection.cluster()  # fails early if the cluster is not running
+        self._connection.cluster()  # fails early if the cluster is not running
         self._approve(force, known)
-        self.warn_of_unsafe_timing(cluster)
         return True
 
     def end_commit(self, *, reload: bool) -> None:
@@ -479,36 +478,6 @@ class Workspace:
             raise HashellError(NotCommitted(errors=count, forcible=not refused and not fatal))
         if errors and forced:
             self._note("commit forced")
-
-    def warn_of_unsafe_timing(self, cluster: Cluster) -> None:
-        """Warn if the commit sets timeouts that are unsafe with the node's membership, sbd, booth or write timeouts.
-
-        The check is skipped if no timing setting changes, because reading an sbd disk can be slow. A commit that
-        introduces DLM is checked against the token timeout.
-        """
-        from hashell.client.sources import LiveSource
-        from hashell.model.query import CibQuery
-        from hashell.model.query.dlm import uses_dlm
-        from hashell.model.timing_checks import TimingSettings, read_settings
-        from hashell.model.write_timeouts import find_primaries
-
-        if not isinstance(cluster.source, LiveSource):
-            return
-        query, base = CibQuery(self.config.root), CibQuery(self._base)
-        settings = read_settings(query)
-        if settings != TimingSettings() and settings != read_settings(base):
-            from hashell.client.timing_report import check_timing
-
-            report = self._connection.run(check_timing(cluster.source.settings, settings))
-            self._dialogue.tell(*report.hazards, *report.mismatches)
-        if find_primaries(query):
-            from hashell.client.replication.checks import check_local_primaries
-
-            self._dialogue.tell(*check_local_primaries(self._connection, cluster.source.settings, query, base))
-        if uses_dlm(query) and not uses_dlm(base):
-            from hashell.client.timing_report import check_dlm_token
-
-            self._dialogue.tell(*self._connection.run(check_dlm_token(cluster.source.settings)))
 
     def _is_restricted_by_acls(self) -> bool:
         from hashell.client.cib_commands import is_acl_filtered

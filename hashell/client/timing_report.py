@@ -38,12 +38,19 @@ class TimingReport:
 
 async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingReport:
     """Check the timeouts configured in the CIB against a running node's membership, sbd and booth timeouts."""
+    timing, unreadable = await read_timing(node, settings)
+    mismatches = [] if node.embedded else check_watchdog(settings, timing)
+    return TimingReport(find_hazards(settings, timing), unreadable, mismatches)
+
+
+async def read_timing(node: NodeSettings, settings: TimingSettings) -> tuple[NodeTiming, list[str]]:
+    """Return the timeouts of a running node on which `settings` depend, and the sources that could not be read."""
     unreadable: list[str] = []
     values = await _read_cmap(node, unreadable)
     ring = RingTiming.from_cmap(values)
     two_node = is_two_node(values)
     if node.embedded:
-        return TimingReport(find_hazards(settings, NodeTiming(ring, two_node)), unreadable)
+        return NodeTiming(ring, two_node), unreadable
     disks = {}
     for device in settings.sbd_devices:
         paths = device.disks or split_devices([sbd.read_variables().get("SBD_DEVICE", "")])
@@ -55,8 +62,7 @@ async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingRe
         unreadable.append(f"the reset time of sbd: {state.problem}")
     watchdog = state.resets_in / 1000 if state else None
     tickets = _read_booth(unreadable) if settings.tickets else {}
-    timing = NodeTiming(ring, two_node, watchdog, disks, tickets)
-    return TimingReport(find_hazards(settings, timing), unreadable, check_watchdog(settings, timing))
+    return NodeTiming(ring, two_node, watchdog, disks, tickets), unreadable
 
 
 async def read_node_timing(node: NodeSettings) -> NodeTiming:

@@ -318,7 +318,7 @@ def plan(running: LocalCluster, options: Options, joining: JoinTarget) -> Plan:
             lambda _: _install_cluster_files(joining, new),
         ),
         # Needed even if this node is already listed: an interrupted join may have updated only some nodes.
-        Step(told, lambda _: _update_peers(joining, new, force=options.force), partial(_undo_peer_update, joining)),
+        Step(told, lambda _: _update_peers(joining, new, options), partial(_undo_peer_update, joining)),
         Step("start the cluster here", partial(_start, running, joining)),
     ]
     if joining.disks is not None and before_sbd is not None:
@@ -415,16 +415,17 @@ def _install_cluster_files(joining: JoinTarget, conf: str) -> None:
     here.write(here.settings.corosync_conf, encode_text(conf))
 
 
-def _update_peers(joining: JoinTarget, conf: str, *, force: bool) -> None:
+def _update_peers(joining: JoinTarget, conf: str, options: Options) -> None:
     """Write the corosync.conf that includes the joining host to the existing nodes, and have them reload it.
 
     The reload raises the cluster's expected votes, so the caller must start the joining node immediately afterwards.
     """
     map_hosts(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
     may_force = not joining.sets_wait_for_all()  # quorum would not return before the nodes that are down
-    if not (force and may_force):
+    if not (options.force and may_force):
         _check_votes(joining.contact, CorosyncText(conf), may_force=may_force)
-    conf_updates.reload(joining.contact)
+    # A further node lengthens the token timeout, and only a node of the cluster can read the other timeouts.
+    conf_updates.reload(joining.contact, checks_timing=not options.accepts_timing)
 
 
 def _check_votes(contact: Host, text: CorosyncText, *, may_force: bool = True) -> None:

@@ -43,9 +43,7 @@ def require_current_records(host: Host, cib: etree._Element) -> None:
             f"{host.name} has no quorum, so it may lack the latest writes of {', '.join(resources)}, "
             "and this change could get its replica promoted",
             "start the other nodes, and repeat the command. If they are off and their data is lost for good, accept "
-            f"that on {host.name} first: `cluster unblock --confirm-down`. If that finds too few votes, run "
-            "`node clearstate NODE` for each lost node and `configure property no-quorum-policy=ignore`, and after "
-            f"this command `configure property no-quorum-policy={policy}`",
+            f"that on {host.name} first: `cluster unblock --confirm-down`",
             reason="no-quorum",
         )
 

@@ -35,6 +35,9 @@ class LocalCluster(Protocol):
     def reload_ring(self) -> None:
         """Make the membership layer reload corosync.conf."""
 
+    def confirm_conf(self, text: str, before: str) -> None:
+        """Have the user accept the unsafe timeouts that replacing the corosync.conf `before` with `text` introduces."""
+
     def settle(self) -> ExitCode:
         """Wait until the cluster, which may have just started, is up and idle. Return a non-OK code on timeout."""
 

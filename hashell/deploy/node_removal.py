@@ -224,6 +224,7 @@ def plan(running: LocalCluster, gone: Sequence[Host], left: Sequence[Host], abse
         replicas = [] if witness is None else list_trusting_replicas(witness.cib)
         turns = _plan_turns(manager, gone, left, there=there, active=active, drained=drained, replicas=replicas)
         before = manager.conf()
+        running.confirm_conf(_remove_from_conf(before, gone), before)
         if add_option(before, CorosyncEditor(_remove_from_conf(before, gone)), replicas):
             require_reloadable(left)
             endings.append(Step("turn on wait_for_all", partial(report_setting, replicas)))

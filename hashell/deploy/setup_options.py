@@ -38,6 +38,7 @@ class Options:
     heuristics: dict[str, str] = field(default_factory=dict)
     terminal: bool = False  # ssh may prompt for a password
     force: bool = False
+    accepts_timing: bool = False  # the user has accepted the risk of unsafe timeouts
     expects_fencing: bool = False  # a later line of the script configures fencing
 
     @property

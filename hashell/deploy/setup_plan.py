@@ -54,6 +54,7 @@ class Plan:
     new: Sequence[Host] = ()  # hosts that ran no node before; a rollback stops their nodes
     files: Mapping[Path, int] = field(default_factory=dict)  # extra files to restore, with their modes
     difference: Sequence[str] = ()  # diff of corosync.conf
+    confs: tuple[str, str] | None = None  # the new and the former corosync.conf, if `difference` shows a change
     rolled_back: str = ""  # the state after a rollback, if that is not the previous state of all hosts
 
     @property

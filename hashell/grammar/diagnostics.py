@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, Place, Severity, printable
+from hashell.model.hazards import Hazard
 from hashell.model.secrets import redact_keeping_columns, redact_secret_argument
 from hashell.model.text.input_limits import MAX_ERRORS
 
@@ -202,10 +203,14 @@ class UnusableValue(CheckError):
 class OneNodeOnly(CheckError):
     """A resource is cloned although it is unsafe to run on several nodes at once.
 
-    This is an error for a new clone, and a warning for a clone that is already in the cluster's configuration.
+    `check` and `verify` report a new clone with this error. A commit refuses it as a risk.
     """
 
     code: ClassVar[str] = "H229"
+    hazard: ClassVar[Hazard] = Hazard.UNSAFE_CLONE
+
+    def as_warning(self) -> CheckWarning:
+        return CheckWarning(owner=self.owner, message=self.message, hint=self.hint)
 
 
 class OrderCycle(CheckError):

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from hashell.authoring.cluster_agents import ClusterAgents
+from hashell.authoring.hazard_checks import find_hazards
 from hashell.authoring.workspace import Workspace
 from hashell.grammar.checks.timeouts import ShortTimeouts
+from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace
@@ -58,7 +61,8 @@ def check_configuration(context: Context) -> Iterator[Check]:
     else:
         yield Check("configuration", State.OK, "the configuration is valid", examined=CIB)
     # A warning that was overlooked at the commit often explains a problem below.
-    warnings = [each for each in found if each.severity is Severity.WARNING]
+    hazards = {each.text() for each in find_hazards(None, Cib(context.cib), ClusterAgents(context.connection))}
+    warnings = [each for each in found if each.severity is Severity.WARNING and each.text() not in hazards]
     warnings.sort(key=lambda each: not isinstance(each, ShortTimeouts))  # these can get a node fenced
     for each in warnings[:_MAX_WARNINGS]:
         yield Check("configuration-warning", State.NOTE, each.text(), each.remedy())
@@ -131,7 +135,10 @@ def _check_replicas(context: Context) -> Iterator[Check]:
 
 
 def check_safeguards(context: Context) -> list[Check]:
-    """Report cluster options that were left at an unsafe value meant only for emergencies or maintenance."""
+    """Report cluster options that were left at an unsafe value meant only for emergencies or maintenance.
+
+    Also report each hazard that the configuration shows, under the hazard's name.
+    """
     query = context.query
     unsafe = [
         (name, str(not safe).lower(), str(safe).lower(), effect)
@@ -141,8 +148,12 @@ def check_safeguards(context: Context) -> list[Check]:
     if query.option("no-quorum-policy").lower() == "ignore":
         effect = "an isolated node keeps its resources and fences the others"
         unsafe.append(("no-quorum-policy", "ignore", "freeze" if uses_dlm(query) else "stop", effect))
-    found = (
+    found = [
         Check("safeguards", State.PROBLEM, f"{name}={value}: {effect}", f"run `configure property {name}={safe}`")
         for name, value, safe, effect in unsafe
-    )
+    ]
+    reported = tuple(f"{name}=" for name, *_ in unsafe)
+    for each in find_hazards(None, Cib(context.cib), ClusterAgents(context.connection)):
+        if not each.text().startswith(reported):
+            found.append(Check(str(each.hazard), State.PROBLEM, each.text(), each.remedy()))
     return conclude("safeguards", found, "no emergency setting is left on", CIB)

@@ -35,6 +35,7 @@ _PASSED = {
     "files": "the configured programs, files and devices exist",
     "libvirt": "libvirt answers, and the guests' disks and networks exist",
     "nfs-locks": "the NFS server grants no delegations",
+    "samba-sync": "Samba acknowledges only writes that are on disk",
     "boot": "only the cluster starts the resources",
     "mounts": "the managed file systems are usable",
     "storage": "the CIB can be stored",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from threading import Semaphore, Thread
 from typing import TYPE_CHECKING
 
@@ -12,7 +12,7 @@ from hashell.client.diagnostics import Note, Warned
 from hashell.client.host import Host, read_local_node_name
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.health.host_checks import evaluate, report_unchecked
-from hashell.health.requirements import Requirements
+from hashell.health.requirements import Requirement, Requirements
 from hashell.health.results import Check, State
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.settings import NodeSettings
+    from hashell.stack.pengine import WorkingSet
 
 #: The time limit for all hosts together.
 _SECONDS = 5.0
@@ -42,22 +43,62 @@ def inspect_candidates(
     Each node that cannot be inspected within `seconds` gets one UNKNOWN result. A node of which the resources require
     nothing is not contacted. No agent is run.
     """
-    deadline = time.monotonic() + seconds
     working_set = read_full_status(cib, time.time())
-    eligible, query = find_eligible_nodes(working_set), CibQuery(working_set.cib)
-    nodes = {node.name: node for node in working_set.nodes if not node.is_guest()}
+    eligible = find_eligible_nodes(working_set)
+    wanted = {
+        name: [
+            each for each in requirements.list_for_node(eligible, at_boot=True) if each.failure.resource in resources
+        ]
+        for name, requirements in _list_nodes(working_set, settings)
+    }
+    return _inspect(working_set, settings, wanted, seconds, "" if os.geteuid() == 0 else "this needs root")
+
+
+def inspect_new_hazards(before: _Element, after: _Element, settings: NodeSettings, *, may_log_in: bool) -> list[Check]:
+    """Return the failures of the hazard tests that a change adds for each node, and the nodes that were not inspected.
+
+    The tests need no privileges, so the local node is inspected even without root or `may_log_in`.
+    """
+    old, new = (read_full_status(cib, time.time()) for cib in (before, after))
+    known = {(name, each.test) for name, tests in _list_hazards(old, settings).items() for each in tests}
+    wanted = {
+        name: [each for each in tests if (name, each.test) not in known]
+        for name, tests in _list_hazards(new, settings).items()
+    }
+    obstacle = "this needs root" if os.geteuid() else "" if may_log_in else "this request may not log in to other nodes"
+    return _inspect(new, settings, wanted, _SECONDS, obstacle, exempt=read_local_node_name(settings))
+
+
+def _list_hazards(working_set: WorkingSet, settings: NodeSettings) -> dict[str, list[Requirement]]:
+    eligible = find_eligible_nodes(working_set)
+    return {name: list(each.list_hazards(eligible)) for name, each in _list_nodes(working_set, settings)}
+
+
+def _list_nodes(working_set: WorkingSet, settings: NodeSettings) -> list[tuple[str, Requirements]]:
+    query, nodes = CibQuery(working_set.cib), (node for node in working_set.nodes if not node.is_guest())
+    return [(node.name, Requirements(query, settings, node.name, node.attrs)) for node in nodes]
+
+
+def _inspect(
+    working_set: WorkingSet,
+    settings: NodeSettings,
+    wanted: Mapping[str, Sequence[Requirement]],
+    seconds: float,
+    obstacle: str,
+    exempt: str = "",
+) -> list[Check]:
+    """Run each node's tests in parallel. `obstacle` says why no node but `exempt` can be inspected, if that is so."""
+    deadline = time.monotonic() + seconds
+    nodes = {node.name: node for node in working_set.nodes if wanted.get(node.name)}
     results = {name: [report_unchecked(name, f"no result within {seconds:g} s", _REPEAT)] for name in nodes}
 
     def inspect(name: str) -> list[Check]:
-        requirements = Requirements(query, settings, name, nodes[name].attrs).list_for_node(eligible, at_boot=True)
-        if not (wanted := [each for each in requirements if each.failure.resource in resources]):
-            return []
         if not nodes[name].online:
             return [report_unchecked(name, "it is offline", f"once it is back, {_REPEAT}")]
-        if os.geteuid():
-            return [report_unchecked(name, "this needs root", "run `cluster health` as root")]
-        host = replace(_locate(query.root, settings, name), seconds=deadline - time.monotonic())
-        found = list(evaluate(host, wanted))
+        if obstacle and name != exempt:
+            return [report_unchecked(name, obstacle, "run `cluster health` as root")]
+        host = replace(_locate(working_set.cib, settings, name), seconds=deadline - time.monotonic())
+        found = list(evaluate(host, wanted[name]))
         unknown = [each for each in found if each.state is State.UNKNOWN]
         return [each for each in found if each.state in (State.PROBLEM, State.NOTE)] + unknown[:1]
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from hashell.deploy.host_setup.system import format_label_command
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.editable_cib import Cib
-from hashell.health import libvirt
+from hashell.health import file_servers, libvirt
 from hashell.health.drbd import build_handler_test, build_installation_test, build_quorum_test
 from hashell.health.results import Check, State
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
@@ -104,6 +104,17 @@ class Requirements:
                 if at_boot and resource.tag != "bundle":
                     yield from self.list_for_boot(resource, is_movable=len(nodes) > 1)
 
+    def list_hazards(self, eligible: Mapping[str, Collection[str]]) -> Iterator[Requirement]:
+        """Yield the tests whose failure is a hazard. Stopped resources count, so that a start adds no test."""
+        for resource in self._query.root.iterfind("configuration/resources/*"):
+            nodes = eligible.get(resource.get("id", ""), ())
+            if self._node in nodes and resource.tag != "bundle":
+                tests = (
+                    *self._list_for_file_servers(resource),
+                    *self.list_for_boot(resource, is_movable=len(nodes) > 1),
+                )
+                yield from (each for each in tests if each.failure.hazard)
+
     def list_for(self, resource: _Element) -> Iterator[Requirement]:
         """Yield checks that a host has the agents, tools and files needed to run a top-level resource.
 
@@ -123,8 +134,7 @@ class Requirements:
                 yield from self._list_for_parameters(primitive, agent)
                 if agent.type == libvirt.AGENT:
                     yield from self._list_for_domain(primitive)
-                if agent.type == "nfsserver":
-                    yield self._advise_against_delegations(primitive)
+        yield from self._list_for_file_servers(resource)
 
     def list_for_boot(self, resource: _Element, *, is_movable: bool) -> Iterator[Requirement]:
         """Yield tests that the host does not start a top-level resource at boot, which could then run twice."""
@@ -133,7 +143,7 @@ class Requirements:
         for each in (p for p in resource.iter("primitive") if query.meta(p).flag("is-managed", default=True)):
             agent, id, directory = query.agent(each), each.get("id", ""), query.parameters(each).get("directory")
             is_unit = agent.klass in ("systemd", "service", "lsb")  # else the server's unit may be another instance
-            state = State.PROBLEM if is_exclusive and (is_unit or directory) else State.NOTE
+            state = State.PROBLEM if is_exclusive and (is_unit or agent.type == "Filesystem") else State.NOTE
             for unit in map(unit_name, [agent.type] if is_unit else SERVERS.get(agent.type, ("", ()))[1]):
                 message = f"{node} {'starts' if is_unit else 'may start'} {id} at boot: {unit} is enabled"
                 test = f'test "$(systemctl is-enabled -- {quote(unit)} 2>/dev/null)" != enabled'
@@ -227,12 +237,22 @@ class Requirements:
             yield require(domain.build_bridge_test(), "a bridge or network interface", "configure it there")
         yield require(domain.build_network_test(), "an active virtual network", to_start)._replace(after=answers)
 
-    def _advise_against_delegations(self, primitive: _Element) -> Requirement:
-        """Return a test for the kernel setting without which a failover can give two NFS clients the same lock."""
-        message = f"after a failover to {self._node}, an NFS client can get a file lock that another still holds"
-        advice = "run sysctl fs.leases-enable=0 there, and set it in /etc/sysctl.d"
-        test = f'v=$(sysctl -n fs.leases-enable 2>/dev/null) || exit {SKIPPED}; test "$v" = 0'
-        return Requirement(test, Check("nfs-locks", State.NOTE, message, advice, self._node, primitive.get("id", "")))
+    def _list_for_file_servers(self, resource: _Element) -> Iterator[Requirement]:
+        node = self._node
+        for primitive in resource.iter("primitive"):
+            agent, id = self._query.agent(primitive), primitive.get("id", "")
+            if file_servers.is_nfs_server(agent):
+                message = f"after a failover to {node}, an NFS client can get a file lock that another still holds"
+                advice = "run sysctl fs.leases-enable=0 there, and set it in /etc/sysctl.d"
+                test = file_servers.build_delegation_test(f"exit {SKIPPED}")
+                yield Requirement(test, Check("nfs-locks", State.PROBLEM, message, advice, node, id))
+            elif file_servers.is_samba(agent):
+                message = f"Samba on {node} acknowledges writes that a failover of {id} loses"
+                advice = "set sync always = yes for these shares in smb.conf there, and leave strict sync on"
+                test = file_servers.build_sync_test(
+                    () if self._has_hidden_mounts else sorted(filter(None, self._mounts))
+                )
+                yield Requirement(test, Check("samba-sync", State.PROBLEM, message, advice, node, id))
 
     def _require_path(self, primitive: _Element, word: str, flag: str, name: str, unless: str) -> Requirement:
         """Return a shell test that a path needed by a resource exists on the node.

@@ -6,12 +6,16 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
+from hashell.model.hazards import Hazard
 from hashell.model.hints import commands_in
 
 #: What a check has examined if it judges only the configuration or the recorded status.
 CIB = ("CIB",)
 #: The checks that a node must pass to run a resource.
 _PREREQUISITES = ("agents", "tools", "files", "libvirt", "target", "differences")
+
+#: The host checks whose failure is a hazard.
+_HAZARDS = {"boot": Hazard.STARTS_AT_BOOT, "nfs-locks": Hazard.NFS_DELEGATIONS, "samba-sync": Hazard.SAMBA_SYNC}
 
 
 class State(StrEnum):
@@ -52,6 +56,11 @@ class Check:
     def excludes_node(self) -> bool:
         """Return whether this result shows that `node` could not take `resource` over."""
         return self.state is State.PROBLEM and self.id in _PREREQUISITES
+
+    @property
+    def hazard(self) -> Hazard | None:
+        """Return the hazard that this result of a host check proves, if any."""
+        return _HAZARDS.get(self.id) if self.state is State.PROBLEM else None
 
     @property
     def command(self) -> str:

@@ -1,6 +1,6 @@
-"""Safe override of `wait_for_all` and of the voter's abstention, so that a cluster can start with nodes missing.
+"""Safe override of `wait_for_all`, of the voter's abstention and of a lack of votes, to start with nodes missing.
 
-The missing nodes are fenced or confirmed down before the partition gains quorum.
+The missing nodes are fenced or confirmed down before the partition gains quorum. No override outlasts their return.
 """
 
 from __future__ import annotations
@@ -22,18 +22,26 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.survivor_record import Mode
 from hashell.model.values.durations import milliseconds
+from hashell.settings import NodeSettings
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board, read_node_state
 from hashell.status.membership.absent_nodes import Abstention
 from hashell.status.membership.diagnostics import translate_errors
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
-from hashell.status.membership.queries import cancel_wait_for_all, quorum, read_membership, voters_of
+from hashell.status.membership.queries import (
+    cancel_wait_for_all,
+    quorum,
+    read_membership,
+    set_expected_votes,
+    voters_of,
+)
 from hashell.status.membership.start_alone import StartAloneView, assess_start_alone
 from hashell.status.simulation.plan import plan_of
 
 _TIMEOUT = 120.0
 _SSH_TIMEOUT = 15.0
 _QUORUM_DELAY = 15.0
+_VOTE_SECONDS = 10.0
 #: A missing node can be one term ahead of the voter.
 _LEAD = 2
 _CONFIRM = "make sure that {} is powered off, then run `cluster unblock --confirm-down`"
@@ -50,6 +58,7 @@ class UnblockPlan:
     nodes: tuple[str, ...]
     is_confirmed: bool
     abstention: Abstention | None = None
+    votes: int = 0  #: those of a minority, to which its expected votes are lowered
 
 
 async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> UnblockPlan | None:
@@ -65,10 +74,12 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     if found.quorate:
         return None
     membership = await asyncio.to_thread(inspect_absent_nodes, source, await read_membership(source), _SSH_TIMEOUT)
-    if not membership.is_blocked:
+    # Fencing is not enough for a minority: it may be the side that was cut off, and would reboot a working cluster.
+    if not membership.is_blocked and not is_confirmed:
         votes = found.votes
         message = f"cannot unblock: this partition has {votes.total} of the {votes.quorum} votes that quorum needs"
-        raise failed(message, "start more nodes, or see `help Quorum`", reason="no-quorum")
+        absent = " ".join(peer.node for peer in membership.absent) or "every other node"
+        raise failed(message, f"start more nodes, or {_CONFIRM.format(absent)}", reason="no-quorum")
     for peer in membership.absent:
         if peer.is_running:
             message = f"cannot unblock: {peer.describe()[0]}, and it may be running resources"
@@ -78,7 +89,8 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     nodes = tuple(peer.node for peer in membership.absent if peer.node not in voters)
     if not is_confirmed:
         require_fence_devices(await cluster.cib(), nodes)
-    return UnblockPlan(source, nodes, is_confirmed, membership.abstention)
+    present = max(found.votes.total, sum(found.votes.of.get(node, 0) for node in found.members))
+    return UnblockPlan(source, nodes, is_confirmed, membership.abstention, 0 if membership.is_blocked else present)
 
 
 def require_fence_devices(root: etree._Element, nodes: tuple[str, ...]) -> None:
@@ -151,6 +163,8 @@ async def unblock(
         await cluster.set_term(plan.abstention.required_term + _LEAD)
     with translate_errors():
         await cancel_wait_for_all(plan.source.settings)
+        if plan.votes:
+            await _lower_expected_votes(plan.source.settings, plan.votes)
     await _wait_until(cluster, lambda board: board.have_quorum, "quorum", report)
     # A DC that gains quorum stays idle for a few seconds, which a caller would mistake for having finished.
     planned = await _count_actions(cluster)
@@ -158,6 +172,23 @@ async def unblock(
         async with asyncio.timeout(_QUORUM_DELAY):
             while planned and await _count_actions(cluster) == planned:
                 await asyncio.sleep(1)
+
+
+async def _lower_expected_votes(settings: NodeSettings, votes: int) -> None:
+    """Make the present votes a quorum. Raises HashellError, with the expected votes restored, if they cannot be one."""
+    expected = (await quorum(settings)).votes.expected
+    await set_expected_votes(settings, votes)
+    with suppress(TimeoutError):
+        async with asyncio.timeout(_VOTE_SECONDS):
+            while not (await quorum(settings)).quorate:
+                await asyncio.sleep(0.1)
+            return
+    await set_expected_votes(settings, expected)
+    raise failed(
+        "cannot unblock: a quorum device or expected_votes_tracking keeps the expected votes too high",
+        "bring the device or more nodes back, or see `help Quorum`",
+        reason="no-quorum",
+    )
 
 
 async def _count_actions(cluster: Cluster) -> int:

@@ -29,6 +29,7 @@ class UnsafeTiming(Diagnostic):
 
     problem: str
     advice: str
+    subject: str = ""  #: names the broken rule, whatever the values; empty if no loss is proved, or none is promised
 
 
 @dataclass(frozen=True)
@@ -49,7 +50,6 @@ class TimingSettings:
     """
 
     watchdog_option: str = ""  #: the value of `stonith-watchdog-timeout`, if watchdog fencing is in use
-    ignores_quorum: bool = False
     pacemaker_dc: bool = False
     sbd_devices: tuple[SbdDevice, ...] = ()
     tickets: tuple[tuple[str, float], ...] = ()  #: each with the seconds needed to give up its resources
@@ -76,20 +76,22 @@ class NodeTiming:
     acquire_after: Mapping[str, float] = field(default_factory=dict)  #: by ticket that booth moves automatically
 
 
-def read_settings(query: CibQuery) -> TimingSettings:
-    """Read the watchdog, SBD and ticket settings for the timeout safety checks from a CIB."""
+def read_settings(query: CibQuery, *, with_stopped: bool = False) -> TimingSettings:
+    """Read the watchdog, SBD and ticket settings for the timeout safety checks from a CIB.
+
+    Stopped fence devices count only `with_stopped`.
+    """
     tickets = tuple(sorted(_measure_tickets(query).items()))
     if not is_fencing_enabled(query):
         return TimingSettings(tickets=tickets)
-    devices, option = tuple(_find_sbd_devices(query)), query.options().get("stonith-watchdog-timeout", "")
+    devices, option = tuple(_find_sbd_devices(query, with_stopped)), query.options().get("stonith-watchdog-timeout", "")
     tolerance = read_hold_tolerance(query) if tickets else 0.0
     settings = TimingSettings(sbd_devices=devices, tickets=tickets, tolerance=tolerance)
     if not parse_option(option):
         return settings
     dc = query.option("dc-version")
-    ignores_quorum = query.option("no-quorum-policy").lower() == "ignore"
     pacemaker_dc = bool(dc) and HASHELL_MARKER not in dc
-    return replace(settings, watchdog_option=option, ignores_quorum=ignores_quorum, pacemaker_dc=pacemaker_dc)
+    return replace(settings, watchdog_option=option, pacemaker_dc=pacemaker_dc)
 
 
 def _to_seconds(text: str | None) -> float:
@@ -104,10 +106,10 @@ def _read_device_timeout(query: CibQuery, device: FenceDevice) -> tuple[float, s
     return _to_seconds(query.option("stonith-timeout")), "stonith-timeout"
 
 
-def _find_sbd_devices(query: CibQuery) -> Iterator[SbdDevice]:
+def _find_sbd_devices(query: CibQuery, with_stopped: bool) -> Iterator[SbdDevice]:
     for device in find_fence_devices(query):
         parameter = SBD_AGENTS.get(device.agent)
-        if parameter and not device.stopped:
+        if parameter and (with_stopped or not device.stopped):
             disks = tuple(re.findall(r"[^;,\s]+", device.params.get(parameter, "")))
             yield SbdDevice(device.id, disks, *_read_device_timeout(query, device))
 
@@ -161,21 +163,16 @@ def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTimin
             if hold:
                 problem += f", after waiting {hold:.1f} s for a lost node that runs boothd (dropout-tolerance)"
             advice = f"set acquire-after to at least {least} in the booth configuration of all sites and arbitrators"
-            found.append(UnsafeTiming(problem=problem, advice=advice))
+            found.append(UnsafeTiming(problem=problem, advice=advice, subject=f"acquire-after of {ticket}"))
     return found
 
 
 def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[UnsafeTiming]:
-    if settings.ignores_quorum:
-        yield UnsafeTiming(
-            problem="watchdog fencing is unsafe with no-quorum-policy=ignore: a node that boots while it is isolated "
-            "can start resources, and its watchdog does not reset it",
-            advice="`configure property no-quorum-policy=stop`, or freeze for a cluster file system",
-        )
     if node.two_node and node.sbd_watchdog != 0:
         yield UnsafeTiming(
             problem="watchdog fencing does not work with two_node: after a split both nodes have quorum",
             advice="add a third vote, or use an sbd disk or a fence device",
+            subject="two_node",
         )
     option = parse_option(settings.watchdog_option, round(1000 * (node.sbd_watchdog or 0))) / 1000
     own = ring_timing.compute_watchdog_timeout(option)
@@ -183,6 +180,7 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
         yield UnsafeTiming(
             problem=f"stonith-watchdog-timeout={settings.watchdog_option} is too short to arm a watchdog",
             advice="`configure property stonith-watchdog-timeout=10s`",
+            subject="stonith-watchdog-timeout",
         )
     watchdog = node.sbd_watchdog or own
     least = ring_timing.compute_least_watchdog_option(node.ring, watchdog)
@@ -194,6 +192,7 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
             problem=f"an isolated node can run for {ceil(least)} s after its loss is noticed, but Pacemaker's fencer "
             f"assumes a reset after {option:g} s (stonith-watchdog-timeout)",
             advice=f"`configure property stonith-watchdog-timeout={advised}s`",
+            subject="stonith-watchdog-timeout",
         )
 
 
@@ -204,10 +203,12 @@ def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: ring_timing.RingTimi
             problem=f"a node that loses both {disk.path} and its network can run for {least} s, "
             f"but sbd reports it as fenced after {disk.msgwait} s (msgwait)",
             advice=f"`sbd configure watchdog-timeout={disk.watchdog} msgwait-timeout={max(least, 2 * disk.watchdog)}`",
+            subject="msgwait",
         )
     if device.timeout <= disk.msgwait:
         yield UnsafeTiming(
             problem=f"fencing with {device.id} always times out: {device.timeout_name} is {device.timeout:g} s, "
             f"and sbd waits {disk.msgwait} s (msgwait of {disk.path})",
             advice=f"raise {device.timeout_name} to at least {ring_timing.compute_sbd_agent_timeout(disk.msgwait)}s",
+            subject="the timeout of the sbd agent",
         )

@@ -24,6 +24,11 @@ class Primary:
     params: Mapping[str, str]
     is_bundled: bool = False
 
+    @property
+    def key(self) -> str:
+        """The data that the resource manages, which identifies it after a rename."""
+        return " ".join([self.agent, *(self.params.get(name, "") for name in ("drbd_resource", "pgdata", "datadir"))])
+
 
 @dataclass(frozen=True)
 class WriteTimeout:
@@ -36,12 +41,14 @@ class WriteTimeout:
     is_lossy: bool = False  #: this kind of replication does not promise to keep every write, whatever the timeout
 
 
-def find_primaries(query: CibQuery, attributes: Mapping[str, str] | None = None) -> list[Primary]:
-    """Return the enabled resources that have a write timeout, with their parameters on a node that has `attributes`."""
+def find_primaries(
+    query: CibQuery, attributes: Mapping[str, str] | None = None, *, with_stopped: bool = False
+) -> list[Primary]:
+    """Return the resources that have a write timeout, with their parameters on a node that has `attributes`."""
     found = []
     for primitive in query.primitives():
         agent = query.agent(primitive).spec
-        if agent not in (DRBD_AGENT, PGSQL_AGENT, MARIADB_AGENT) or query.is_stopped(primitive):
+        if agent not in (DRBD_AGENT, PGSQL_AGENT, MARIADB_AGENT) or (not with_stopped and query.is_stopped(primitive)):
             continue
         params = query.parameters(primitive, attributes)
         top = [primitive, *primitive.iterancestors("group", "clone", "master", "bundle")][-1]

@@ -14,10 +14,13 @@ from contextlib import ExitStack, contextmanager, suppress
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
+from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.authoring.deletion_checks import deleted_resources, list_services
-from hashell.authoring.record_keeping import check_adoptions, check_data, keep_records
+from hashell.authoring.hazard_checks import find_hazards
+from hashell.authoring.record_keeping import check_adoptions, check_overrides, keep_records
 from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
+from hashell.grammar.diagnostics import OneNodeOnly
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import has_secrets
@@ -30,6 +33,8 @@ if TYPE_CHECKING:
     from lxml.etree import _Element as Element
 
     from hashell.authoring.workspace import Workspace
+    from hashell.client.connection import Connection
+    from hashell.grammar.agent_metadata import AgentDirectory
     from hashell.model.data_records import RecordKey
 
 #: How long a deletion waits for probes, unless the user has given a limit. A probe's default timeout is 20 s.
@@ -153,7 +158,8 @@ def announce_risks(context: Context, before: Element, after: Element) -> None:
 
 def list_risks(context: Context, before: Element, after: Element) -> list[Risk]:
     """Return the risks of a change to a context's cluster or file."""
-    return _find_risks(before, after, context.cluster().source if context.checks_risks else None)
+    source = context.cluster().source if context.checks_risks else None
+    return _find_risks(before, after, source, context.connection)
 
 
 def refuse_hazards(before: Element, after: Element, source: Source | None) -> None:
@@ -164,18 +170,30 @@ def refuse_hazards(before: Element, after: Element, source: Source | None) -> No
     refuse_risks(_find_risks(before, after, source if isinstance(source, LiveSource) else None), "--force")
 
 
-def _find_risks(before: Element, after: Element, cluster: Source | None) -> list[Risk]:
-    """Return the risks of a change to a running cluster or, without one, those that the configuration shows."""
+def _find_risks(
+    before: Element, after: Element, cluster: Source | None, connection: Connection | None = None
+) -> list[Risk]:
+    """Return the risks of a change to a running cluster or, without one, those that the configuration shows.
+
+    Only with `connection` are agents and the other hosts consulted.
+    """
+    agents = ClusterAgents(connection) if connection else None
     if cluster is None:
-        return find_configuration_risks(before, after)
+        return find_configuration_risks(before, after, agents)
     from hashell.operations.risks import find_commit_risks  # it loads the scheduler
 
-    return find_commit_risks(before, after, cluster)
+    return find_commit_risks(
+        before, after, cluster, agents, may_log_in=connection is not None and not connection.is_local
+    )
 
 
-def find_configuration_risks(before: Element, after: Element) -> list[Risk]:
+def find_configuration_risks(before: Element, after: Element, agents: AgentDirectory | None = None) -> list[Risk]:
     """Return the risks that a change introduces and that the configuration alone shows, as in a CIB file."""
-    return [*map(Risk.of_data_loss, check_data(before, after))]
+    risks = [*map(Risk.of_data_loss, check_overrides(before, after))]
+    for each in find_hazards(Cib(before), Cib(after), agents):
+        warning = each.as_warning() if isinstance(each, OneNodeOnly) else each
+        risks.append(Risk.of_data_loss(warning)._replace(hazard=each.hazard))
+    return risks
 
 
 def protect_replicas(context: Context, before: Element, after: Element) -> None:
@@ -210,7 +228,7 @@ def warn_of_unfit_hosts(context: Context, before: Element, after: Element) -> No
     from hashell.health.readiness import describe_findings, inspect_candidates
 
     try:
-        context.tell(*describe_findings(inspect_candidates(after, source.settings, added)))
+        context.warn_once(*describe_findings(inspect_candidates(after, source.settings, added)))
     except HashellError as error:
         context.tell(Warned(message=f"the hosts were not inspected: {error.diagnostics[0].text()}"))
 

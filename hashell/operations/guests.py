@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from hashell.client.connection import Connection
 from hashell.client.sources import LiveSource, Source
 from hashell.health import libvirt
+from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.operations.harm import Harm, Risk
@@ -22,7 +23,7 @@ _TIMEOUT = 15.0
 
 
 def find_unfit_targets(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
-    """Yield a risk for each thing that a guest lacks on the node to which a change moves it. Raises HashellError.
+    """Yield a hazard for each thing that a guest lacks on the node to which a change moves it. Raises HashellError.
 
     A node that cannot be inspected, as without root, gives only a note.
     """
@@ -41,7 +42,7 @@ def find_unfit_targets(before: _Element, after: _Element, source: Source | None)
     for check in checks:
         if check.excludes_node and (check.resource, check.node) in moves:
             message = f"{check.message}, so its move will fail, and {check.resource} will be shut down or rebooted"
-            yield Risk(Harm.FUTILE, message, f"before the move, {check.advice}")
+            yield Risk(Harm.DATA_LOSS, message, f"before the move, {check.advice}", hazard=Hazard.UNFIT_TARGET)
         elif check.state is State.UNKNOWN:
             yield Risk(Harm.STOP, f"the target of a guest's move is unchecked: {check.message}")
 

@@ -114,7 +114,7 @@ def propose(caller: Caller, request: TextRequest, *, checks_hosts: bool = True) 
     ):
         caller.tell(ReviewRequired(message="this partition has no quorum or no DC, so its view may be out of date"))
     if changes:  # the steps show the stops
-        risks += [risk for risk in list_risks(caller, before, after) if risk.harm is not Harm.STOP]
+        risks += [risk for risk in list_risks(caller, before, after) if risk.harm is not Harm.STOP or risk.warning]
     if checks_hosts:
         warn_of_unfit_hosts(caller, before, after)
     plan = build_plan([*changes, *secrets.changes], steps, caller.take_messages(), risks, leftovers)
@@ -163,7 +163,6 @@ def _validate(caller: Caller, workspace: Workspace, statements: Sequence[Stateme
             *sorted(found, key=lambda each: each.severity is not Severity.ERROR), exit_code=ExitCode.DATAERR
         )
     caller.tell(*found)
-    workspace.warn_of_unsafe_timing(caller.cluster())
 
 
 def _predict(caller: Caller, before: Element, after: Element, changed: set[str]) -> tuple[list[Step], list[str]]:

@@ -41,7 +41,9 @@ from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
 from hashell.operations.guests import find_unfit_targets
 from hashell.operations.harm import Harm, Risk
+from hashell.operations.host_risks import find_host_risks
 from hashell.operations.node_loss import request_shutdown
+from hashell.operations.timing import find_timing_risks
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.limited_reads import read_text
 from hashell.status.membership.absent_nodes import Membership
@@ -59,6 +61,8 @@ from hashell.status.simulation.plan import plan_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
+
+    from hashell.grammar.agent_metadata import AgentDirectory
 
 # The options that make the cluster, a node or a resource unmanaged, with the value that does so.
 _UNMANAGED_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False}
@@ -80,21 +84,34 @@ def find_risks(
             risks.append(Risk(Harm.OUTAGE, words, question=f"{words[:1].upper()}{words[1:]}"))
         if not is_acl_filtered(before) and not any(risk.harm is Harm.DEFERRED for risk in risks):
             risks += _find_stops(before, after, named)
-            risks += find_unfit_targets(before, after, source)
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return list(dict.fromkeys(risks))
 
 
-def find_commit_risks(before: _Element, after: _Element, source: Source | None) -> list[Risk]:
-    """Return the risks that every commit announces: those that its plan of actions does not show."""
-    risks = [*find_configuration_risks(before, after), *find_address_risks(before, after, source)]
+def find_commit_risks(
+    before: _Element,
+    after: _Element,
+    source: Source | None,
+    agents: AgentDirectory | None = None,
+    *,
+    may_log_in: bool = False,
+) -> list[Risk]:
+    """Return the risks that every commit announces: those that its plan of actions does not show.
+
+    `agents` is as for `find_hazards`, and `may_log_in` as for `find_host_risks`.
+    """
+    risks = [*find_configuration_risks(before, after, agents), *find_address_risks(before, after, source)]
     risks += _find_stale_starts(before, after, source)
+    risks += find_timing_risks(before, after, source)
     try:
         risks += find_maintenance_risks(before, after)
         risks += _find_deletion_effects(before, after)
         if not any(isinstance(risk.warning, RecordOverridden) for risk in risks):
             risks += _find_outdated_promotions(before, after)
+        if not is_acl_filtered(before):
+            risks += find_host_risks(before, after, source, may_log_in=may_log_in)
+            risks += find_unfit_targets(before, after, source)
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return risks
@@ -218,7 +235,12 @@ def find_maintenance_risks(before: _Element, after: _Element) -> Iterator[Risk]:
     Stopping a remote node's connection resource counts as such a change, because it ends that node's maintenance.
     """
     if harm := describe_disconnect_risk(before, after):
-        yield Risk(Harm.DUPLICATE, harm, "end the remote node's maintenance first, with `node ready NODE`", hazard=Hazard.DOUBLE_START)
+        yield Risk(
+            Harm.DUPLICATE,
+            harm,
+            "end the remote node's maintenance first, with `node ready NODE`",
+            hazard=Hazard.DOUBLE_START,
+        )
     is_quorate = before.get("have-quorum") != "0"
     states = before.iterfind("status/node_state")
     is_whole = is_quorate and all(is_member(state) and state.get("crmd") != "0" for state in states)

@@ -111,10 +111,11 @@ TOPICS = (
           "votes or for `cluster unblock`.\n\nIf most nodes of a "
           "larger cluster will be down for days and the rest must run the resources:\n\n- Power off the missing "
           "nodes and make sure that they stay off. If one of them also ran resources, it would corrupt their data.\n"
-          "- Once `status` shows a DC, run `node clearstate NODE` for each UNCLEAN node.\n- Run `configure property "
-          "no-quorum-policy=ignore` to let the resources start.\n- As soon as a majority is back, run `configure "
-          "property no-quorum-policy=stop` (freeze with GFS2). Until then, an isolated node keeps running resources "
-          "and fences the others, and `cluster health` fails."),
+          "- Run `cluster unblock --confirm-down`. It lowers the expected votes to the present ones.\n- Start the "
+          "repaired nodes one at a time, so that they cannot form a majority of their own. The expected votes rise as "
+          "they join.\n\nThe votes of an absent quorum device cannot be overridden. Then run `configure property "
+          "no-quorum-policy=ignore` with `--accept-risk ignored-quorum,no-quorum`, and restore the policy as soon as "
+          "there is quorum."),
     Topic("Encryption", "encrypting cluster traffic",
           "Without encryption, anyone with access to the cluster network can disrupt the cluster. Encryption needs "
           "the knet transport and a key that all nodes share.\n\n- Create the key with `head -c 256 /dev/urandom "

@@ -1,39 +1,76 @@
-"""The check of fencing and ticket timeouts, for the shell commands that report or change them."""
+"""The check of the timeouts for the shell commands that change corosync.conf or the sbd disks."""
 
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING
 
-from hashell.client.replication.checks import check_local_primaries
 from hashell.client.sources import LiveSource
-from hashell.client.timing_report import TimingReport, check_dlm_token, check_timing
+from hashell.client.timing_report import check_dlm_token
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.timing_checks import TimingSettings, read_settings
+from hashell.model.ring_timing import RingTiming
+from hashell.model.timing_checks import NodeTiming, SbdDisk, read_settings
+from hashell.operations.timing import compare_timing
 from hashell.shell.session import Session
+from hashell.stack.corosyncconf.parser import parse_conf
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.stack.membership.effective_config import compute_totem_values
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.deploy.sbd.setup import Setup
 
 
-def check_cluster_timing(session: Session) -> TimingReport | None:
-    """Check the running cluster's fencing and ticket timeouts for unsafe combinations, and return a report.
+def confirm_conf_timing(session: Session, text: str, before: str = "") -> None:
+    """Have the user accept the unsafe timeouts that a new corosync.conf introduces. Raises HashellError.
 
-    Return None if there is nothing to check: the session uses a CIB file, or no relevant setting is configured.
+    It is compared with the file `before`, by default with the running configuration. Nothing is checked without a CIB.
     """
-    source, settings = session.cluster().source, read_settings(CibQuery(session.cib().root))
-    if not isinstance(source, LiveSource) or settings == TimingSettings():
-        return None
-    return session.run(check_timing(source.settings, settings))
+    try:
+        source, query = session.cluster().source, CibQuery(session.cib().root)
+    except HashellError:
+        return
+    if isinstance(source, LiveSource):
+        former = partial(_apply_conf, before) if before else None
+        session.confirm_risks(compare_timing(source, query, query, former, partial(_apply_conf, text)))
 
 
-def warn_of_unsafe_timing(session: Session) -> None:
-    """Warn if fencing, ticket, write or token timeouts are unsuitable after a change to corosync.conf or to SBD."""
+def _apply_conf(text: str, timing: NodeTiming) -> NodeTiming:
+    """Return a node's timeouts with those of a corosync.conf, or unchanged if that file is invalid."""
+    try:
+        conf = parse_conf(text, "corosync.conf")
+        values = compute_totem_values(conf, len(CorosyncText(text).names()))
+    except HashellError:
+        return timing
+    has_device = conf.has("quorum.device.model")
+    device = max(conf.number("quorum.device.timeout", 10_000), conf.number("quorum.device.sync_timeout", 30_000))
+    milliseconds = (values["token"], values["consensus"], values["hold"], device if has_device else 0)
+    ring = RingTiming(*(each / 1000 for each in milliseconds))
+    return replace(timing, ring=ring, two_node=conf.number("quorum.two_node") == 1 and not has_device)
+
+
+def confirm_sbd_timing(session: Session, setup: Setup, after: _Element) -> None:
+    """Have the user accept the unsafe timeouts of an SBD setup that leads to the CIB `after`. Raises HashellError."""
+    source, query = session.cluster().source, CibQuery(after)
+    disks = tuple(SbdDisk(path, setup.timeouts.watchdog, setup.timeouts.msgwait) for path in setup.devices)
+    by_device = {device.id: disks for device in read_settings(query, with_stopped=True).sbd_devices}
+
+    def use_disks(timing: NodeTiming) -> NodeTiming:
+        return replace(timing, sbd_watchdog=0, disks=by_device)
+
+    if isinstance(source, LiveSource):
+        risks = compare_timing(source, CibQuery(session.cib().root), query, later=use_disks)
+        session.confirm_risks(risk for risk in risks if risk.hazard)  # disks that are still blank cannot be read
+
+
+def warn_of_dlm_token(session: Session) -> None:
+    """Warn if the cluster uses DLM, and its token timeout is too short for that."""
     with suppress(HashellError):  # a voter has no CIB
-        if report := check_cluster_timing(session):
-            session.tell(*report.hazards, *report.mismatches)
         source = session.cluster().source
-        if not isinstance(source, LiveSource):
-            return
-        query = CibQuery(session.cib().root)
-        session.tell(*check_local_primaries(session.connection, source.settings, query))
-        if uses_dlm(query):
+        if isinstance(source, LiveSource) and uses_dlm(CibQuery(session.cib().root)):
             session.tell(*session.run(check_dlm_token(source.settings)))

@@ -175,12 +175,12 @@ def test_join_that_would_cost_quorum_needs_force(
     said = _COROSYNC.format(total) if corosync else _ring(total, (1, 2))
     contact.answers["if command -v hashell >/dev/null; then hashell corosync status"] = 0, said.encode()
     read: list[Host] = []
-    monkeypatch.setattr(cluster_join.conf_updates, "reload", read.append)
+    monkeypatch.setattr(cluster_join.conf_updates, "reload", lambda host, checks_timing: read.append(host))
     if joins:
-        cluster_join._update_peers(found, conf, force=force)
+        cluster_join._update_peers(found, conf, Options(force=force))
     else:
         with pytest.raises(HashellError, match="2 of 3 votes are present.*lose quorum"):
-            cluster_join._update_peers(found, conf, force=force)
+            cluster_join._update_peers(found, conf, Options(force=force))
     assert bool(read) is joins
 
 

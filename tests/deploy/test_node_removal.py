@@ -30,7 +30,7 @@ class Machine(Host):
 
 
 def _seeing(state: str) -> LocalCluster:
-    return cast(LocalCluster, SimpleNamespace(node_state=lambda _: state))
+    return cast(LocalCluster, SimpleNamespace(node_state=lambda _: state, confirm_conf=lambda *_: None))
 
 
 def test_change_history_is_deleted_with_the_key() -> None:
@@ -115,7 +115,7 @@ def test_voter_does_not_assume_that_an_unreachable_node_is_stopped(monkeypatch: 
         raise failed("this machine only votes")
 
     monkeypatch.setattr(Host, "run", run)
-    running = cast(LocalCluster, SimpleNamespace(node_state=node_state))
+    running = cast(LocalCluster, SimpleNamespace(node_state=node_state, confirm_conf=lambda *_: None))
     one, two, voter = (Host(f"node{number}", NodeSettings(), local=number == 3) for number in (1, 2, 3))
     with pytest.raises(HashellError, match="whether resources are still running on node2"):
         node_removal._find_absent_hosts(lambda _: None, running, [two], [one, voter], force=True)

@@ -24,8 +24,9 @@ def settle(hashell: Hashell, cib_file: Path) -> Iterator[Settle]:
     """Return a function that loads a configuration and simulates its start."""
     with closing(Connection()) as connection:
 
-        def load(configuration: str = "", fencing: str = _FENCING) -> Context:
-            loaded = hashell("-F", "configure", "load", "update", "-", stdin=fencing + configuration)
+        def load(configuration: str = "", fencing: str = _FENCING, risk: str = "") -> Context:
+            accepted = ["--accept-risk", risk] if risk else []
+            loaded = hashell("-F", *accepted, "configure", "load", "update", "-", stdin=fencing + configuration)
             assert loaded.code == 0, loaded.err
             nodes = [f"--node-up=node{number}" for number in (1, 2, 3)]
             result = hashell("simulate", "-x", str(cib_file), "-S", "--quorum=1", *nodes, "-O", str(cib_file))

@@ -235,8 +235,8 @@ def test_unit_needs_its_user_and_environment_file(
     assert [lacking in message for message in found] == [True] * bool(lacking)
 
 
-@pytest.mark.parametrize(("script", "states"), [("echo 1", [State.NOTE]), ("echo 0", [State.OK]), ("exit 255", [])])
-def test_nfs_delegations_are_noted(
+@pytest.mark.parametrize(("script", "states"), [("echo 1", [State.PROBLEM]), ("echo 0", [State.OK]), ("exit 255", [])])
+def test_nfs_delegations_are_a_problem(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, script: str, states: list[State]
 ) -> None:
     (tmp_path / "sysctl").write_text(f"#!/bin/sh\n{script}\n")

@@ -113,7 +113,7 @@ def test_replicas_without_a_promotion_score_fail_unless_the_agent_sets_it_later(
 
 
 def test_cluster_with_dlm_is_advised_to_set_no_quorum_policy_freeze(settle: Settle) -> None:
-    context = settle("primitive dlm ocf:pacemaker:controld\nproperty no-quorum-policy=ignore")
+    context = settle("primitive dlm ocf:pacemaker:controld\nproperty no-quorum-policy=ignore", risk="ignored-quorum")
     assert "configure property no-quorum-policy=freeze" in [check.command for check in run_checks(context)]
 
 

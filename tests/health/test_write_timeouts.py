@@ -1,4 +1,4 @@
-"""Health, `commit` and `corosync reload` report a primary that could write alone before it is fenced."""
+"""Health, `commit` and `corosync reload` catch a primary that could write alone before it is fenced."""
 
 from __future__ import annotations
 
@@ -9,15 +9,16 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from hashell.authoring.workspace import Workspace
 from hashell.client import timing_report
 from hashell.client.host import Host
 from hashell.client.sources import LiveSource
 from hashell.health.fencing import check_timeouts
 from hashell.health.results import State
 from hashell.model.diagnostics import HashellError
+from hashell.model.hazards import Hazard
 from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY, TWO_NODE_KEY
-from hashell.shell.timing_warnings import warn_of_unsafe_timing
+from hashell.operations.timing import find_timing_risks
+from hashell.shell.timing_warnings import confirm_conf_timing
 
 REPO = Path(__file__).parents[2]
 FENCING = (REPO / "examples/fencing-redfish.crm").read_text()
@@ -38,8 +39,8 @@ class Cluster:
         monkeypatch.setenv("PATH", str(directory), prepend=os.pathsep)
         self.set_ring(3650, "pair")
 
-    def load(self, configuration):
-        self.context = self._settle(configuration.replace("PGDATA", str(self._directory)), FENCING)
+    def load(self, configuration, risk=""):
+        self.context = self._settle(configuration.replace("PGDATA", str(self._directory)), FENCING, risk)
         self.context.is_live = True
         self.context.access = {f"node{i}": Host(f"node{i}", self.context.settings, local=True) for i in (1, 2, 3)}
 
@@ -60,20 +61,17 @@ class Cluster:
         return {check.state for check in check_timeouts(self.context)}
 
     def commit(self, configuration):
-        """Load a configuration, and return the codes of the warnings that its commit gives."""
+        """Load a configuration, and return the hazard of each risk of its commit, or None for a mere warning."""
         base = self.context.cib
         self.load(configuration)
-        workspace = Mock(_base=base, config=Mock(root=self.context.cib), _connection=self.context.connection)
-        Workspace.warn_of_unsafe_timing(workspace, Mock(source=LiveSource(self.context.settings)))
-        return [warning.code for call in workspace._dialogue.tell.call_args_list for warning in call.args]
+        return [risk.hazard for risk in find_timing_risks(base, self.context.cib, LiveSource(self.context.settings))]
 
-    def reload(self):
-        """Return the codes of the warnings that follow a reload of corosync.conf."""
-        connection = self.context.connection
-        session = Mock(connection=connection, run=connection.run, cib=connection.cib)
+    def reload(self, token=3650):
+        """Return the same for the reload of a two-node corosync.conf with this token timeout."""
+        session = Mock(cib=self.context.connection.cib)
         session.cluster().source = LiveSource(self.context.settings)
-        warn_of_unsafe_timing(session)
-        return [warning.code for call in session.tell.call_args_list for warning in call.args]
+        confirm_conf_timing(session, f"totem {{\n token: {token}\n}}\nquorum {{\n two_node: 1\n}}\n")
+        return [risk.hazard for risk in session.confirm_risks.call_args.args[0]]
 
 
 @pytest.fixture
@@ -132,7 +130,7 @@ def test_unreadable_setting_is_unknown(cluster, resource):
     cluster.install("drbdadm", "", status=10)
     cluster.install("my_print_defaults", "", status=2)
     assert cluster.check() == {State.UNKNOWN}
-    assert cluster.reload() == ["H552"]
+    assert cluster.reload() == [None]
 
 
 def test_unreachable_node_is_unknown(cluster):
@@ -148,7 +146,7 @@ def test_unreadable_token_leaves_the_check_incomplete(cluster):
     cluster.set_ring(0, "pair")
     with pytest.raises(HashellError):
         cluster.check()
-    assert cluster.reload() == ["H552"]
+    assert cluster.commit("property stonith-timeout=50s") == [None]
 
 
 @pytest.mark.parametrize(
@@ -175,20 +173,39 @@ def test_asynchronous_or_disabled_resource_is_not_checked(cluster, resource):
 
 
 @pytest.mark.parametrize("resource", [DRBD, PGSQL])
-def test_commit_warns_when_it_adds_a_primary_or_slows_fencing(cluster, resource):
+def test_commit_is_a_hazard_when_it_adds_a_primary_or_slows_fencing(cluster, resource):
     cluster.load("")
     cluster.set_timeouts(60)
-    assert cluster.commit(resource) == ["H552"]
+    assert cluster.commit(resource) == [Hazard.UNSAFE_TIMING]
     assert not cluster.commit("primitive other Dummy")
     cluster.set_timeouts(100)
     assert not cluster.commit("primitive spare stonith:fence_x params pcmk_reboot_timeout=1")
-    assert cluster.commit("primitive spare stonith:fence_x params pcmk_reboot_timeout=30") == ["H552"]
+    assert cluster.commit("primitive spare stonith:fence_x params pcmk_reboot_timeout=30") == [Hazard.UNSAFE_TIMING]
+
+
+def test_timeout_that_is_already_too_short_blocks_no_change(cluster):
+    cluster.load(DRBD.replace("meta", "meta target-role=Stopped"))
+    cluster.set_timeouts(60)
+    assert not cluster.commit(DRBD)
+    assert cluster.commit("property stonith-timeout=50s") == [None]
+    assert cluster.reload() == [None]
+
+
+def test_enabling_fencing_for_an_existing_primary_is_no_hazard(cluster):
+    cluster.load(f"{DRBD}property stonith-enabled=false", "unfenced-data")
+    cluster.set_timeouts(60)
+    assert cluster.commit("property stonith-enabled=true") == [None]
+
+
+def test_timeout_of_lossy_replication_only_warns(cluster):
+    cluster.load("")
+    cluster.set_timeouts(60)
+    assert cluster.commit(MARIADB) == [None]
 
 
 @pytest.mark.parametrize("resource", [DRBD, PGSQL])
-def test_reload_warns_of_a_longer_token(cluster, resource):
+def test_reload_of_a_longer_token_is_a_hazard(cluster, resource):
     cluster.load(resource)
     cluster.set_timeouts(100)
     assert not cluster.reload()
-    cluster.set_ring(30000, "pair")
-    assert cluster.reload() == ["H552"]
+    assert cluster.reload(30000) == [Hazard.UNSAFE_TIMING]

@@ -14,6 +14,8 @@ from hashell import api
 from hashell.cli import main
 from hashell.client.connection import Connection
 from hashell.health.context import Context
+from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.operations.actions import Action, prepare_move
 from hashell.operations.harm import Risk
 from hashell.operations.runner import find_action_risks
@@ -69,10 +71,9 @@ def find_risks(site: Site, action: Action) -> list[Risk]:
 @pytest.mark.parametrize(
     "action", [MOVE, Action("move", "guest"), Action("ban", "guest", "node1"), Action("standby", "node1")], ids=str
 )
-def test_move_to_an_unfit_node_is_a_question_only_at_a_terminal(site: Site, action: Action) -> None:
+def test_move_to_an_unfit_node_is_a_hazard(site: Site, action: Action) -> None:
     (risk,) = (each for each in find_risks(site, action) if CAUSE in each.message)
-    assert risk.needs_confirmation(is_attended=True, in_scripts=True)
-    assert not risk.needs_confirmation(is_attended=False, in_scripts=True)
+    assert risk.hazard is Hazard.UNFIT_TARGET
 
 
 @pytest.mark.parametrize("action", [Action("move", "guest", "node3"), Action("move", "web", "node2")], ids=str)
@@ -96,7 +97,7 @@ def test_api_server_and_monitor_show_the_risk(site: Site) -> None:
         assert CAUSE in asyncio.run(preview_change(planned_action(MOVE), connection.cib().root, source))[0]
 
 
-def test_shell_leaves_the_guest_if_the_user_declines_and_moves_it_for_a_script(
+def test_shell_leaves_the_guest_unless_the_user_accepts_the_risk(
     site: Site, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     questions: list[str] = []
@@ -104,10 +105,16 @@ def test_shell_leaves_the_guest_if_the_user_declines_and_moves_it_for_a_script(
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(site.cluster.base))
     monkeypatch.setattr(Session, "ask", lambda _, question: questions.append(question))
     monkeypatch.setattr("sys.stdin", keyboard)
-    for is_terminal, node in ((True, "node1"), (False, "node2")):
+    for is_terminal in (True, False):
         monkeypatch.setattr(keyboard, "isatty", lambda answer=is_terminal: answer)
-        assert bool(main(MOVE.command.split())) == is_terminal
-        assert node in site.shell("resource", "locate", "guest")
+        assert main(MOVE.command.split())
+    assert main(["-F", "-y", "configure", "location", "away", "guest", "inf:", "node2"]) == ExitCode.REFUSED
+    body = {"action": "move", "target": "guest", "node": "node2"}
+    reply = site.serve().request("POST", "/v1/actions/apply", body, site.admin_token)
+    assert reply.status == 409 and "unfit-target" in reply.text
+    assert "node1" in site.shell("resource", "locate", "guest")
+    assert not main(["--accept-risk", "unfit-target", *MOVE.command.split()])
+    assert "node2" in site.shell("resource", "locate", "guest")
     assert [CAUSE in question for question in questions] == [True]
     assert CAUSE in capsys.readouterr().err
     site.shell("resource", "move", "guest", "node1")

@@ -86,7 +86,7 @@ def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeF
     """
     cib = Cib(root)
     devices = {device.id: device for device in _devices(cib, switched_off=switched_off)}
-    topology = _topology(cib)
+    topology = read_topology(cib)
     has_watchdog, targets = has_watchdog_fencing(cib.query), find_watchdog_targets(cib.query)
     covers_remotes = HASHELL_MARKER not in cib.query.option("dc-version")  # hashell never assumes that they reset
     found = []
@@ -207,7 +207,7 @@ def find_power_levels(
         if device := devices.get(primitive.get("id", "")):
             device.meta = (metadata or {}).get(device.agent)
             device.provides_unfencing = cib.query.meta(primitive).get("provides", "").lower() == "unfencing"
-    levels = list_power_levels(_topology(cib).levels_for(target), devices, target)
+    levels = list_power_levels(read_topology(cib).levels_for(target), devices, target)
     return [level.devices for level in levels if level.is_proof]
 
 
@@ -232,7 +232,8 @@ def _devices(cib: Cib, *, switched_off: bool = False) -> list[Device]:
     return [Device(each.id, each.agent, each.params) for each in found if switched_off or not each.stopped]
 
 
-def _topology(cib: Cib) -> Topology:
+def read_topology(cib: Cib) -> Topology:
+    """Return a CIB's fencing levels, with the node attributes that select them."""
     topology = Topology()
     levels = [read_level(element) for element in cib.configuration.iterfind("fencing-topology/fencing-level")]
     topology.replace_cib([level for level in levels if level is not None])

@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
-from hashell.client.connection import Connection
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
 from hashell.client.replication import drbd, mariadb, postgresql
-from hashell.client.timing_report import read_node_timing
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
-from hashell.model.timing_checks import UnsafeTiming
+from hashell.model.timing_checks import NodeTiming, UnsafeTiming
 from hashell.model.write_timeouts import (
     DRBD_AGENT,
     PGSQL_AGENT,
@@ -49,26 +47,17 @@ def describe_unchecked(subject: str, fencing_time: float, cause: str = "") -> Un
     )
 
 
-def check_local_primaries(
-    connection: Connection, node: NodeSettings, query: CibQuery, base: CibQuery | None = None
-) -> Iterator[UnsafeTiming]:
-    """Yield a warning for each write timeout on this node that is too short or could not be checked.
-
-    With `base`, the CIB before a change, a resource is skipped unless it or the time to fence has changed.
-    """
-    primaries = find_primaries(query)
-    duration = read_fencing_duration(query)
-    if base and duration == read_fencing_duration(base):
-        unchanged = find_primaries(base)
-        primaries = [primary for primary in primaries if primary not in unchanged]
-    if not primaries or not duration:
+def check_local_primaries(node: NodeSettings, query: CibQuery, timing: NodeTiming) -> Iterator[UnsafeTiming]:
+    """Yield a warning for each write timeout on this node that is too short or could not be checked."""
+    primaries = find_primaries(query, with_stopped=True)
+    duration = read_fencing_duration(query) if primaries else None
+    if not duration:
         return
-    try:
-        fencing_time = duration.compute_total(connection.run(read_node_timing(node)))
-    except HashellError as error:
-        problem = f"the write timeouts were not checked: {error.diagnostics[0].text()}"
+    if not timing.ring.token:
+        problem = "the write timeouts were not checked, because the token timeout is unknown"
         yield UnsafeTiming(problem=problem, advice="`cluster health` checks them")
         return
+    fencing_time = duration.compute_total(timing)
     host = Host(node.name or "this node", node, local=True, seconds=_HOST_TIMEOUT)
     for primary in primaries:
         try:
@@ -78,5 +67,6 @@ def check_local_primaries(
             continue
         if timeouts is None:
             yield describe_unchecked(primary.id, fencing_time)
-        else:
-            yield from filter(None, (check_write_timeout(primary.id, each, fencing_time) for each in timeouts))
+        for timeout in timeouts or ():
+            if warning := check_write_timeout(primary.id, timeout, fencing_time):
+                yield warning if timeout.is_lossy else warning.copy_with(subject=primary.key)

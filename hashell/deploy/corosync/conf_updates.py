@@ -38,7 +38,9 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, pa
 from hashell.stack.supervisor.startup_checks import corosync_pid, running_pid
 
 # Reloads corosync.conf under either hashell or Corosync.
-_RELOAD = "if command -v hashell >/dev/null; then hashell corosync reload; else corosync-cfgtool -R; fi"
+_RELOAD = "if command -v hashell >/dev/null; then {}hashell corosync reload; else corosync-cfgtool -R; fi"
+#: Tells `corosync reload` that a procedure has judged the timeouts. Unlike an option, any release tolerates it.
+TIMING_JUDGED = "HASHELL_TIMING_JUDGED"
 
 
 def check_writable(settings: NodeSettings) -> None:
@@ -130,7 +132,8 @@ def plan_change(
     further = "" if len(targets) > 1 else "`corosync push` copies it to the other nodes; "
     then = "" if everywhere else f"; {further}{activation_hint(new, before)}"
     changed = note_step(f"changed on {', '.join(host.name for host in targets)}{then}")
-    return replace(plan_copy(new, own, targets), endings=[changed, *endings], difference=_difference(before, new))
+    copy = plan_copy(new, own, targets)
+    return replace(copy, endings=[changed, *endings], difference=_difference(before, new), confs=(new, before))
 
 
 def _difference(before: str, text: str) -> list[str]:
@@ -324,9 +327,9 @@ def _read_valid_conf(host: Host) -> str:
         return ""
 
 
-def reload(host: Host) -> None:
-    """Reload corosync.conf on `host`. Raises HashellError."""
-    result = host.run(_RELOAD)
+def reload(host: Host, *, checks_timing: bool = False) -> None:
+    """Reload corosync.conf on `host`, with `checks_timing` only if no timeout becomes unsafe. Raises HashellError."""
+    result = host.run(_RELOAD.format("" if checks_timing else f"{TIMING_JUDGED}=1 "))
     if result.returncode:
         raise failed(
             f"{host.name}: cannot reload corosync.conf: {last_line(result.stderr)}",

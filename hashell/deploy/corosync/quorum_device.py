@@ -54,7 +54,7 @@ def add(
 
     with lock_node_list(progress, _require_real_hosts(hosts)):
         hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)  # others may have joined meanwhile
-        execute_plan(plan(hosts, work, net), progress)
+        execute_plan(plan(running, hosts, work, net), progress)
     if protected:
         report_setting(protected, progress)
     return _restart_if_idle(progress, running, hosts, f"the quorum device at {strip_login(net)['host']} is configured")
@@ -79,7 +79,7 @@ def strip_login(net: Mapping[str, str]) -> dict[str, str]:
 def remove(progress: ProgressCallback, running: LocalCluster, hosts: Sequence[Host]) -> ExitCode:
     with lock_node_list(progress, _require_real_hosts(hosts)):
         hosts = hosts_in_conf(local_or_first(hosts).conf(), hosts)
-        execute_plan(plan(hosts, CorosyncEditor.remove_device), progress)
+        execute_plan(plan(running, hosts, CorosyncEditor.remove_device), progress)
     return _restart_if_idle(progress, running, hosts, "the quorum device is removed")
 
 
@@ -93,7 +93,12 @@ def _require_real_hosts(hosts: Sequence[Host]) -> Sequence[Host]:
     return hosts
 
 
-def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Mapping[str, str] | None = None) -> Plan:
+def plan(
+    running: LocalCluster,
+    hosts: Sequence[Host],
+    work: Callable[[CorosyncEditor], None],
+    net: Mapping[str, str] | None = None,
+) -> Plan:
     """Return the steps that add or remove the quorum device in every node's corosync.conf.
 
     The callback `work` edits the file's text. When a device is added, `net` holds its settings, and a step to set up
@@ -103,6 +108,7 @@ def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Map
     text = CorosyncEditor(before)
     work(text)
     new = validate_conf(str(text), bundled=True)
+    running.confirm_conf(new, before)
     for host in hosts:
         host.run("true")
     certified = [] if net is None else [server_setup_step(hosts, net, text.cluster)]

@@ -94,6 +94,19 @@ def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, r
         running.configure(lines)
 
 
+def apply(cib: Cib, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
+    """Give a CIB in memory the timeouts and the device that `configure` commits, and enable fencing."""
+    if not fencing_devices(cib.root):
+        etree.SubElement(cib.section("resources"), "primitive", {"id": _DEVICE_ID, "class": "stonith", "type": _AGENT})
+    for name in [each.get("id", "") for each in fencing_devices(cib.root)]:
+        nvpairs.set_parameter(cib, name, "devices", ",".join(disks))
+        _set_race(cib, name, race)
+    needed = stonith_timeout(timeouts, ring + race)
+    if interval_ms(cib.query.options().get(_TIMEOUT)) < 1000 * needed:
+        nvpairs.set_option(cib, _TIMEOUT, f"{needed}s")
+    nvpairs.set_option(cib, "stonith-enabled", "true")
+
+
 def _set_race(cib: Cib, name: str, race: int) -> None:
     """Set or remove a fence device's pcmk_delay_max, which keeps two nodes from fencing each other at once.
 

@@ -7,6 +7,9 @@ change, so that fencing waits and no resource starts twice.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from copy import deepcopy
+
+from lxml import etree
 
 from hashell.client.host import Host, map_hosts
 from hashell.deploy.interrupts import all_or_nothing
@@ -16,6 +19,7 @@ from hashell.deploy.sbd import fence_resources, host_operations
 from hashell.deploy.sbd.settings import RACE_SECONDS, start_delay
 from hashell.deploy.sbd.setup import Setup, disk_differs_error, has_quorum_device, read_active_settings
 from hashell.deploy.setup_plan import Plan, Step, note_step
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text
 from hashell.stack.corosyncconf.parser import parse_conf
@@ -31,6 +35,13 @@ def plan(running: LocalCluster, hosts: Sequence[Host], setup: Setup, *, crashdum
     """
     endings = [Step("", lambda _: fence_resources.set_crashdump(running, wanted=bool(crashdump)))]
     return Plan([], [step(running, hosts, setup)], endings=[] if crashdump is None else endings)
+
+
+def predict_cib(cib: etree._Element, hosts: Sequence[Host], setup: Setup) -> etree._Element:
+    """Return a copy of a CIB with the fencing settings that an SBD configuration leads to. Raises HashellError."""
+    after = Cib(deepcopy(cib))
+    fence_resources.apply(after, setup.devices, setup.timeouts, ring_seconds(hosts[0]), _fence_race_delay(hosts))
+    return after.root
 
 
 def plan_purge(running: LocalCluster, hosts: Sequence[Host], devices: Sequence[str]) -> Plan:

@@ -288,7 +288,7 @@ def with_timeouts(
     """Return a copy of the SBD configuration with new timeouts and all disks marked for reinitialization.
 
     Raises HashellError if the timeouts are unsafe, or if nodes outside this cluster also use one of the disks. `force`
-    skips both checks.
+    skips both checks; unsafe timeouts then remain a risk that the user must accept.
     """
     timeouts = setup.timeouts.changed(seconds)
     if (fault := timeouts.fault()) and not force:

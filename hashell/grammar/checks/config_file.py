@@ -6,7 +6,7 @@ When a file is checked without a CIB, references to nodes and resources that it 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import ClassVar
 
 from lxml import etree
@@ -64,10 +64,12 @@ def check_text(
     schema: str = "pacemaker-4.0",
     parser: CrmParser | None = None,
     into: etree._Element | None = None,
+    judge: Callable[[Cib, Cib, AgentDirectory | None], Iterable[Diagnostic]] | None = None,
 ) -> list[Diagnostic]:
     """Return all diagnostics for configuration text, sorted by location. Never raises for invalid text.
 
     into: the CIB that the text will be loaded into; the text is applied to a copy.
+    judge: finds further problems, given the CIB before and after the text.
     """
     parser = parser or CrmParser()
     outcome = parser.parse_text(text, file)
@@ -82,7 +84,8 @@ def check_text(
     found += [note for note in config.notes if note.place is not None]
     places = {(s.is_node, s.id or s.keyword): s for s in statements}
     errors, warnings = find_schema_errors(config)
-    for finding in [*errors, *warnings, *check(config, find_changed_objects(config, before))]:
+    further = judge(before, config, agents) if judge else ()
+    for finding in [*errors, *warnings, *check(config, find_changed_objects(config, before)), *further]:
         located = _add_location(finding, places, config)
         if located is not None:
             found.append(located)

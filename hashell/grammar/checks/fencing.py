@@ -45,21 +45,6 @@ def check_device_addresses(config: Configuration, elements: list[Element]) -> It
             yield CheckWarning(owner=device.id, message=message, hint=f"add params {_WHERE}=…")
 
 
-def check_host_lists(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Warn about single-host fence devices without a host list, which could power off the wrong node."""
-    if len(config.node_names()) == 1:
-        return
-    for device, info in _devices(config, elements):
-        where = device.params.get(_WHERE)
-        if where and info.actions and info.action("list") is None and not device.params.keys() & {*_HOST_PARAMETERS}:
-            message = f"the device controls only the host at {where}, but would be used to fence every node"
-            yield CheckWarning(
-                owner=device.id,
-                message=message,
-                hint=f"add params {_HOST_PARAMETERS[0]}=NODE with the node that it controls",
-            )
-
-
 def check_target_spelling(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about likely misspelt node names in the host lists of fence devices.
 

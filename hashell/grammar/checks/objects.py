@@ -23,12 +23,11 @@ from hashell.grammar.checks.addresses import (
     check_subnets,
 )
 from hashell.grammar.checks.builtin_attributes import find_rule_errors
-from hashell.grammar.checks.clones import check_interleave, check_unsafe_clones
+from hashell.grammar.checks.clones import check_interleave
 from hashell.grammar.checks.constraints import check_contradictions, check_ineffective_orders
 from hashell.grammar.checks.fencing import (
     check_device_addresses,
     check_fencing_available,
-    check_host_lists,
     check_target_spelling,
     check_topology,
     check_watchdog_fencing,
@@ -110,11 +109,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
         found += find_misread_values(config, element)
         found += check_old_pacemaker_values(config, element)
     found += check_watchdog_fencing(config, elements)
-    found += [
-        *check_device_addresses(config, elements),
-        *check_host_lists(config, elements),
-        *check_target_spelling(config, elements),
-    ]
+    found += [*check_device_addresses(config, elements), *check_target_spelling(config, elements)]
     found += check_timeouts(config.query, config.agents, elements)
     found += _check_monitors(config, elements)
     found += check_node_lists(config, elements)
@@ -128,7 +123,6 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     found += check_server_reachability(config, elements)
     found += check_storage_order(config, elements)
     found += find_ignored_references(config, elements)
-    found += check_unsafe_clones(config, elements)
     found += check_interleave(config, elements)
     if any(keyword_of(element) == "property" for element in elements):
         found += check_option_names(config.root)

@@ -184,7 +184,8 @@ def _operation_commands() -> tuple[Command, ...]:
                 "For a two-node cluster of which only one node returns after an "
                 "outage. Asks first, fences the\nmissing node, ends the wait and starts the resources. No setting "
                 "is changed. The missing node\nmay hold newer data. --confirm-down skips the fencing, for a node "
-                "that you know to be powered off.\n\n--check changes nothing. It prints whether this node ran last, "
+                "that you know to be powered off.\nIt also gives a minority of a larger cluster quorum, until the "
+                "other nodes rejoin.\n\n--check changes nothing. It prints whether this node ran last, "
                 "and exits with 0 if the node has\nquorum or will start alone (the option start-alone). "
                 "See `help Quorum`.",
                 warning="The missing node is fenced, and may hold newer data.", example="unblock -y", needs="cluster",

@@ -243,8 +243,9 @@ def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
 
 
 def reload(session: Session, words: list[str]) -> None:
-    from hashell.deploy.corosync.conf_updates import check_files, restart_hint
-    from hashell.shell.timing_warnings import warn_of_unsafe_timing
+    from hashell.deploy.corosync.conf_updates import TIMING_JUDGED, check_files, restart_hint
+    from hashell.model.hazards import Hazard
+    from hashell.shell.timing_warnings import confirm_conf_timing, warn_of_dlm_token
     from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
     from hashell.status.membership import queries
 
@@ -253,6 +254,8 @@ def reload(session: Session, words: list[str]) -> None:
     ring = [] if session.options.force else list_members(session)
     check_files(session.tell, all_hosts(session.environ()), known, ring, is_reload=True)
     _confirm_deleted_members(session, settings)
+    with suppress(OSError), session.accepting([Hazard.UNSAFE_TIMING] if TIMING_JUDGED in session.environ() else []):
+        confirm_conf_timing(session, read_text(settings.corosync_conf))
     before = _read_loaded_config(session, settings)
     if refusal := query_membership(session, queries.reload(settings)):
         message = f"this node did not reload corosync.conf: {refusal.removeprefix('error: ')}"
@@ -265,4 +268,4 @@ def reload(session: Session, words: list[str]) -> None:
         text = read_text(settings.corosync_conf)
         if waiting := restart_hint(find_pending_restart_keys(running, text)):
             session.tell(Warned(message=f"some corosync.conf settings are not in effect yet: {waiting}"))
-    warn_of_unsafe_timing(session)
+    warn_of_dlm_token(session)

@@ -149,6 +149,12 @@ async def cancel_wait_for_all(settings: NodeSettings) -> None:
         await client.set("quorum.cancel_wait_for_all", cmap.CmapType.U8, 1)
 
 
+async def set_expected_votes(settings: NodeSettings, votes: int) -> None:
+    """Change the partition's expected votes. They rise again as nodes join, and a restart resets them."""
+    async with connected(VotequorumClient(settings)) as client:
+        await client.set_expected(votes)
+
+
 @dataclass(frozen=True)
 class QuorumNode:
     nodeid: int

@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import cast
+from unittest.mock import Mock
 
 import pytest
 
@@ -25,7 +26,7 @@ from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 
-RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline"))
+RUNNING = cast(LocalCluster, SimpleNamespace(node_state=lambda _: "offline", review=Mock(), confirm_conf=Mock()))
 HOSTS = [Host(f"node{number}", NodeSettings(), local=number == 1) for number in (1, 2, 3)]
 OWN = HOSTS[0]
 SITES = "paris=192.0.2.10 rome=192.0.2.20"
@@ -62,7 +63,7 @@ WAYS: dict[str, Callable[[], Plan]] = {
     "link": lambda: conf_updates.plan_live_change(
         quiet, RUNNING, HOSTS, OWN, lambda text: text.update_link(0, {"node3": "192.0.2.33"}, {})
     ),
-    "device": lambda: quorum_device.plan(HOSTS, quiet),
+    "device": lambda: quorum_device.plan(RUNNING, HOSTS, quiet),
     "remove": lambda: node_removal.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
     "geo": lambda: geo.plan_site(
         RUNNING, HOSTS, geo.new_booth(geo.parse_sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"

@@ -168,6 +168,8 @@ class Watcher:
 
     def reload_ring(self) -> None: ...
 
+    def confirm_conf(self, text: str, before: str) -> None: ...
+
     def is_online(self) -> bool:
         return True
 

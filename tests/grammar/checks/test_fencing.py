@@ -1,4 +1,4 @@
-"""Checks of fence devices that lack an address or a host list."""
+"""Checks of fence devices that lack an address."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from hashell.authoring.cluster_agents import build_agent_info
 from hashell.grammar.agent_metadata import AgentInfo, NoAgents
-from hashell.grammar.checks.fencing import check_device_addresses, check_host_lists
+from hashell.grammar.checks.fencing import check_device_addresses
 from hashell.ra.catalogue import known_metadata
 from tests.grammar.constraint_text.constraints import configured
 
@@ -33,17 +33,3 @@ def test_device_without_an_address_is_reported(text: str, reaches: bool) -> None
     config = configured(f"primitive power stonith:{text}")
     config.agents = Recorded()
     assert (list(check_device_addresses(config, config.objects())) == []) is reaches
-
-
-@pytest.mark.parametrize(
-    ("text", "says"),
-    [
-        ("fence_ipmilan params ip=192.0.2.9", True),
-        ("fence_ipmilan params ip=192.0.2.9 pcmk_host_list=node1", False),
-        ("fence_apc params ip=192.0.2.9", False),
-    ],
-)
-def test_single_host_device_without_a_host_list_is_reported(text: str, says: bool) -> None:
-    config = configured(f"node 1: node1\nnode 2: node2\nprimitive power stonith:{text}")
-    config.agents = Recorded()
-    assert [each.owner for each in check_host_lists(config, config.objects())] == ["power"] * says

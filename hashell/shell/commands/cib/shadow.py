@@ -217,7 +217,6 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     refused, found = space.faults()
     findings = [*refused, *found]
     session.tell(*(Warned(message=each.text(), hint=each.remedy()) for each in findings))
-    space.warn_of_unsafe_timing(session.cluster())
     is_invalid = any(each.severity is Severity.ERROR for each in findings)
     reverts = _warn_of_reverts(session, path, before, after)
     disrupts = show_disruption(session, before, after)

@@ -21,6 +21,7 @@ from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclu
 from hashell.shell.commands.corosync import own_host
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
+from hashell.shell.timing_warnings import confirm_conf_timing
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -40,6 +41,8 @@ def show_and_apply(session: Session, plan: Plan) -> None:
     """Print the diff of a planned corosync.conf change, then apply it."""
     for line in plan.difference:
         session.out(line)
+    if plan.confs is not None:
+        confirm_conf_timing(session, *plan.confs)
     execute_plan(plan, session.tell)
 
 
@@ -91,6 +94,7 @@ def edit(session: Session, words: list[str]) -> None:
             return
         try:
             conf_updates.validate_for_hosts(session.tell, all_hosts(session.environ()), own, current, before=before)
+            confirm_conf_timing(session, current, before)
         except HashellError as error:
             if not session.terminal or session.has_agreed:
                 raise  # -y and -F would answer the prompt below with yes forever
@@ -116,6 +120,7 @@ def push(session: Session, words: list[str]) -> None:
     text = _read_valid_conf(session, own, own)
     others = [host for host in chosen_hosts(session.environ(), words) if host.name != own.name]
     before = others[0].conf() if others else text
+    confirm_conf_timing(session, text, before)
     execute_plan(conf_updates.plan_copy(text, own, others, force=session.options.force), session.tell)
     for host in others:
         session.note(f"corosync.conf copied to {host.name}")
@@ -132,6 +137,7 @@ def pull(session: Session, words: list[str]) -> None:
             f"cannot pull corosync.conf: {own.name} is this node", "name another node", reason="local-node-named"
         )
     text, before = _read_valid_conf(session, own, other), own.conf()
+    confirm_conf_timing(session, text, before)
     execute_plan(conf_updates.plan_copy(text, other, [own], force=True), session.tell)
     session.note(f"corosync.conf copied from {other.name}; {conf_updates.activation_hint(text, before)}")
 

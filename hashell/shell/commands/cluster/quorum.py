@@ -15,7 +15,7 @@ from hashell.shell.session import Session
 
 
 def unblock(session: Session, words: Arguments) -> ExitCode:
-    """Give this partition quorum although wait_for_all or the voter is still waiting for absent nodes.
+    """Give this partition quorum although it is waiting for absent nodes, or lacks their votes.
 
     The absent nodes are fenced or, with --confirm-down, declared to be powered off. The command then waits until the
     resources have started. A fence device that does not start is only a warning: it often loses power with its node.
@@ -34,6 +34,8 @@ def unblock(session: Session, words: Arguments) -> ExitCode:
     session.run(carry_out(session.cluster(), plan, session.note))
     session.connection.count_change()
     temporary = "; the override is temporary, and wait_for_all applies again at the next cluster start"
+    if plan.votes:
+        temporary = "; the override ends as the nodes rejoin, or when the cluster restarts. Start them one at a time"
     session.note("this partition has quorum now" + (temporary if plan.abstention is None else ""))
     goals = [Goal(view.id, State.CONFIGURED) for view in session.board().resources if not view.depth]
     return wait_for_transition(session, baseline, goals=goals, optional=_list_fencing_resources(session.cib()))

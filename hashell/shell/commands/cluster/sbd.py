@@ -13,13 +13,15 @@ from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
 from hashell.deploy.setup_plan import execute_plan
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.text.suspicious_characters import check_lines
 from hashell.operations.actions import edit_copy
 from hashell.operations.commit import announce_risks
+from hashell.operations.harm import Harm, Risk
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
-from hashell.shell.timing_warnings import warn_of_unsafe_timing
+from hashell.shell.timing_warnings import confirm_sbd_timing
 from hashell.stack.watchdog.sbd_config import split_devices
 
 _SHOWN = ("disk_metadata", "sysconfig", "property")
@@ -56,10 +58,10 @@ def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
 
 
 def _apply_setup(session: Session, hosts: Sequence[Host], wanted: Setup, *, crashdump: bool | None = None) -> ExitCode:
+    confirm_sbd_timing(session, wanted, rollout.predict_cib(session.cib().root, hosts, wanted))
     plan = rollout.plan(SessionCluster(session), hosts, confirm_overwrite(session, wanted), crashdump=crashdump)
-    code = execute_plan(plan, session.tell)
-    warn_of_unsafe_timing(session)
-    return code
+    with session.accepting([Hazard.UNSAFE_TIMING]):  # only the outcome counts, not the steps towards it
+        return execute_plan(plan, session.tell)
 
 
 def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
@@ -136,6 +138,9 @@ def configure(session: Session, words: list[str]) -> ExitCode:
 def _change_settings(session: Session, values: dict[str, str]) -> ExitCode:
     hosts = _hosts(session)
     wanted = setup.with_values(session.tell, hosts, setup.current_setup(hosts), values, force=session.options.force)
+    if wanted.fresh and (fault := wanted.timeouts.fault()):
+        hint = f"for example: sbd configure watchdog-timeout={max(5, wanted.timeouts.watchdog)}"
+        session.confirm_risks([Risk(Harm.DUPLICATE, fault, hint, hazard=Hazard.UNSAFE_TIMING)])
     return _apply_setup(session, hosts, wanted, crashdump=True if CRASHDUMP in values else None)
 
 

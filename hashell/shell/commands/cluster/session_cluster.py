@@ -96,7 +96,13 @@ class SessionCluster:
         return space
 
     def reload_ring(self) -> None:
-        corosync.reload(self._session, [])
+        with self._session.accepting([Hazard.UNSAFE_TIMING]):  # the procedure has judged its own change
+            corosync.reload(self._session, [])
+
+    def confirm_conf(self, text: str, before: str) -> None:
+        from hashell.shell.timing_warnings import confirm_conf_timing
+
+        confirm_conf_timing(self._session, text, before)
 
     def settle(self) -> ExitCode:
         self._session.end_line()  # the node may have restarted, which breaks the connection

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Collection
 from contextlib import suppress
+from copy import deepcopy
 from typing import cast
 
 from lxml import etree
@@ -22,13 +23,17 @@ from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.prerequisites import Survey
 from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.sbd import setup as sbdsetup
+from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_options import TRANSPORTS, Options
 from hashell.deploy.setup_plan import execute_plan
 from hashell.grammar.checks.fence_race import RACE
 from hashell.grammar.edit.node_references import find_exclusive_references
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.release import VERSION
+from hashell.operations.commit import find_configuration_risks
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
@@ -86,6 +91,7 @@ def _options(session: Session, words: Arguments, command: str) -> Options:
     options = parse_options(words, command)
     options.terminal = session.terminal and not session.options.decline
     options.force = session.options.force
+    options.accepts_timing = Hazard.UNSAFE_TIMING in session.accepted
     options.expects_fencing = session.expects_fencing
     return options
 
@@ -246,6 +252,8 @@ def join(session: Session, words: Arguments) -> ExitCode:
     if not options.quiet:
         for line in cluster_join.plan(running, options, found).lines():
             session.out(line)
+    if not found.voter and not found.was_in:
+        _confirm_further_node(session, found.contact)
     session.confirm(f"Add {local_hostname()} to cluster {found.text.cluster}", yes=options.yes)
     if options.install:
         packages.install_missing(session.tell, [this_host()], "hashelld")
@@ -256,6 +264,14 @@ def join(session: Session, words: Arguments) -> ExitCode:
     if not found.voter:
         _warn_if_unfenceable(session)
     return code
+
+
+def _confirm_further_node(session: Session, contact: Host) -> None:
+    """Have the user accept the hazards that the contact's configuration gains with this host. Raises HashellError."""
+    before = fetch_cib(contact)
+    after = Cib(deepcopy(before))
+    etree.SubElement(after.section("nodes"), "node", id=local_hostname(), uname=local_hostname())
+    session.confirm_risks(find_configuration_risks(before, after.root))
 
 
 def replace_node(session: Session, words: Arguments) -> ExitCode:

@@ -20,6 +20,7 @@ from hashell.shell.session import Session
 def check(session: Session, words: Arguments) -> ExitCode:
     """Validate configurations and scripts. Errors fail the command; warnings do only with --strict."""
     from hashell.authoring.cluster_agents import ClusterAgents
+    from hashell.authoring.hazard_checks import find_hazards
     from hashell.grammar.checks.config_file import FileAdvice, check_text
 
     agents = ClusterAgents(session.connection)
@@ -29,7 +30,7 @@ def check(session: Session, words: Arguments) -> ExitCode:
         if is_script(session.root, text):
             found += check_script(text, file, [session.root])
         else:
-            found += check_text(text, file, agents)
+            found += check_text(text, file, agents, judge=find_hazards)
     session.tell(*found)
     if found:
         session.note(summarize_counts(found))

@@ -106,11 +106,13 @@ class Snapshot:
                 host.run(f"rm -f -- {shlex.quote(str(path))}")
             elif data != host.read_optional(path):
                 host.write(path, data, self._modes(host)[path])
-        if ended and (host.settings.corosync_conf, None) in self._files[host.name]:
-            host.run(f"{RELEASE_UNITS}; systemctl daemon-reload")
         now, before = _enabled_units(host), self._at_boot[host.name]
-        for verb, units in (("disable", now - before), ("enable", before - now)):
-            if units:
+        had_pacemaker = "pacemaker.service" in before and UNIT not in before
+        if had_pacemaker or (ended and (host.settings.corosync_conf, None) in self._files[host.name]):
+            host.run(f"{RELEASE_UNITS}; systemctl daemon-reload")
+        # Disabling a proxy disables hashelld too, so all former units are enabled again.
+        for verb, units in (("disable", now - before), ("enable", before)):
+            if units and now != before:
                 host.run(f"systemctl {verb} --quiet {' '.join(sorted(units))}")
         new = [name for name in _cib_directories(host) if name not in self._states[host.name]]
         cib = str(host.settings.cib_dir)

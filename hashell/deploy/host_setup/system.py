@@ -231,11 +231,11 @@ def enable_at_boot(progress: ProgressCallback, host: Host) -> None:
     are therefore disabled, except for a unit that is currently running the actual Pacemaker or Corosync daemon.
     """
     result = host.run(
-        f"if {_UNIT_INSTALLED}; then systemctl enable --quiet {UNIT} || exit 1; "
-        "for one in pacemaker corosync; do "
+        f"if {_UNIT_INSTALLED}; then for one in pacemaker corosync; do "
         "if systemctl is-enabled $one 2>/dev/null | grep -q ^enabled && { ! systemctl is-active --quiet $one || "
         f"systemctl show -p SyslogIdentifier $one | grep -q ={GENERATOR}; }}; then "
-        "systemctl disable --quiet $one && echo $one; fi; done; fi"
+        "systemctl disable --quiet $one && echo $one; fi; done; "
+        f"systemctl enable --quiet {UNIT}; fi"  # last, because disabling a proxy disables hashelld
     )
     if result.returncode:
         raise _systemctl_error(host, "enable", result.stderr)

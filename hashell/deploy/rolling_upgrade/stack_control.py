@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.deploy.host_setup.system import GENERATOR, NODE_SECONDS, enable_at_boot, set_unit_at_boot
+from hashell.deploy.host_setup.system import GENERATOR, NODE_SECONDS, RELEASE_UNITS, enable_at_boot, set_unit_at_boot
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.deploy.sbd.host_operations import sbd_delay
 from hashell.lightclass import dataclass, replace
@@ -52,6 +52,8 @@ class Services:
 
     states: Mapping[str, str]  # ActiveState by unit
     at_boot: frozenset[str] = frozenset()
+    installed: frozenset[str] = frozenset()
+    proxies: frozenset[str] = frozenset()  #: the units that act on hashelld, because it ran last
 
     @property
     def stack(self) -> Stack | None:
@@ -92,7 +94,7 @@ def _check_units(host: Host, result: subprocess.CompletedProcess[bytes]) -> Serv
 
 def parse_units(said: str) -> Services:
     """Parse the output of `systemctl show` for several units."""
-    states, at_boot = {}, set()
+    states, at_boot, installed, proxies = {}, set(), set(), set()
     for block in said.split("\n\n"):
         values = dict(line.split("=", 1) for line in block.splitlines() if "=" in line)
         unit = values.get("Id", "").removesuffix(".service")
@@ -100,19 +102,24 @@ def parse_units(said: str) -> Services:
         states[unit] = "inactive" if is_proxy else values.get("ActiveState", "")
         if values.get("UnitFileState") == "enabled":
             at_boot.add(unit)
-    return Services(states, frozenset(at_boot))
+        if values.get("UnitFileState") in ("enabled", "disabled"):
+            installed.add(unit)
+        if is_proxy:
+            proxies.add(unit)
+    return Services(states, frozenset(at_boot), frozenset(installed), frozenset(proxies))
 
 
 def set_at_boot(progress: ProgressCallback, host: Host, *, wanted: bool) -> None:
     """Enable or disable the start of a host's cluster stack at boot. Raises HashellError.
 
-    Pacemaker is enabled where it is running, and hashelld everywhere else. Both are disabled, because Pacemaker would
-    otherwise start in place of hashelld.
+    Only the node's own stack is enabled. Both are disabled, because Pacemaker would otherwise start in place of
+    hashelld.
     """
     query = f"test ! -d /run/systemd/system || {_SHOW_UNITS}"
     before = _check_units(host, host.run(query))
-    has_pacemaker = before.is_active("pacemaker")
-    if wanted and before.stack is PACEMAKER:
+    # A stopped node on which hashelld has replaced only Corosync also has Pacemaker.
+    has_pacemaker = before.is_active("pacemaker") or (before.proxies == {"corosync"} and before.stack is None)
+    if wanted and _find_own_stack(host, before) is PACEMAKER:
         _run_parts(host, [_enable_script(host, PACEMAKER)])
     elif wanted:
         set_unit_at_boot(host, wanted=True)
@@ -130,6 +137,21 @@ def set_at_boot(progress: ProgressCallback, host: Host, *, wanted: bool) -> None
         mark_changed(progress)
     enabled = f" (enabled: {', '.join(sorted(after.at_boot))})" if after.at_boot else ""
     note(progress, f"{host.name}: the cluster will {'' if wanted else 'not '}start at boot{enabled}")
+
+
+def _find_own_stack(host: Host, services: Services) -> Stack:
+    """Return the stack that a node runs, ran last or has enabled. Raises HashellError if it could be either."""
+    if services.stack is not None:
+        return services.stack
+    if services.proxies or "hashelld" in services.at_boot or "pacemaker" not in services.installed:
+        return HASHELL
+    if "pacemaker" in services.at_boot:
+        return PACEMAKER
+    raise failed(
+        f"{host.name}: cannot enable the cluster at boot: the node is stopped, and could run hashelld or Pacemaker",
+        "start it first, with `cluster start` for hashelld or `systemctl start pacemaker`, then repeat the command",
+        reason="cluster-not-running",
+    )
 
 
 def stop(host: Host) -> None:
@@ -178,9 +200,11 @@ def _enable_script(host: Host, stack: Stack) -> _Part:
     enables it again. That attaches sbd to any cluster units that were installed after it was first enabled.
     """
     others = f"{QDEVICE} {' '.join(PACEMAKER.units)}" if stack is HASHELL else " ".join(HASHELL.units)
+    # Enabling a proxy would enable hashelld again.
+    release = "" if stack is HASHELL else f"{RELEASE_UNITS} && systemctl daemon-reload 2>&1 && "
     return _Part(
         f"for one in {others}; do ! systemctl cat $one >/dev/null 2>&1 || systemctl disable --quiet $one || exit 1; "
-        f"done 2>&1; systemctl enable --quiet {_units(host, stack)} 2>&1 && "
+        f"done 2>&1; {release}systemctl enable --quiet {_units(host, stack)} 2>&1 && "
         "{ ! systemctl is-enabled --quiet sbd 2>/dev/null || systemctl enable --quiet sbd 2>&1; }",
         f"cannot enable {stack.title} at boot",
     )

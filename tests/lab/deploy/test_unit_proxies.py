@@ -2,6 +2,7 @@
 
 import pytest
 
+from hashell.deploy.host_setup.system import RELEASE_UNITS
 from tests.lab.deploy.test_cluster_join import shell
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import wait_for
@@ -103,7 +104,22 @@ def test_starting_booth_leaves_the_node_running(node):
 def set_at_boot(host, verb):
     """Run `cluster enable` or `disable`, and return the units that then start at boot."""
     shell(host, "cluster", verb)
+    return read_enabled(host)
+
+
+def read_enabled(host):
     return {unit for unit in UNITS if host.run("systemctl", "is-enabled", unit).stdout.strip() == "enabled"}
+
+
+@pytest.mark.parametrize("command", ["pcs cluster {}", "systemctl {} pacemaker", "crm cluster {}"])
+def test_disable_and_enable_act_on_hashelld(node, command):
+    run(node, command.format("disable"))
+    assert read_enabled(node) == set()
+    run(node, command.format("enable"))
+    assert "hashelld" in read_enabled(node)
+    run(node, "systemctl disable hashelld")
+    assert read_enabled(node) == set()
+    assert set_at_boot(node, "enable") == {"hashelld"}
 
 
 def test_disable_leaves_no_pacemaker_to_start_in_place_of_hashelld(node):
@@ -120,12 +136,25 @@ def test_disable_keeps_the_choice_of_corosync_as_the_ring(node):
 
 
 def test_the_node_can_be_returned_to_pacemaker(node):
-    run(node, "systemctl disable --now hashelld && systemctl enable --now corosync pacemaker")
+    run(node, f"systemctl disable --now hashelld && {RELEASE_UNITS} && systemctl daemon-reload")
+    run(node, "systemctl enable --now corosync pacemaker")
     wait_for("pacemakerd", lambda: node.run("pgrep", "-x", "pacemakerd").stdout, 30)
     assert read_pid(node) == "0"
     assert set_at_boot(node, "disable") == set()
     assert set_at_boot(node, "enable") == {"corosync", "pacemaker"}
-    run(node, "systemctl disable --now pacemaker corosync && systemctl enable --now hashelld")
+    run(node, "systemctl stop pacemaker corosync")
+    assert set_at_boot(node, "enable") == {"corosync", "pacemaker"}
+    assert set_at_boot(node, "disable") == set()
+    assert node.run("hashell", "cluster", "enable").returncode and read_enabled(node) == set()
+    shell(node, "cluster", "start")
+    assert set_at_boot(node, "enable") == {"hashelld"}
+    wait_running(node)
+
+
+def test_the_disable_of_a_package_script_leaves_hashelld_enabled(node):
+    """An RPM's script runs this command at its removal. The variable makes the proxy recognize a package script."""
+    run(node, "DPKG_MAINTSCRIPT_PACKAGE=pacemaker systemctl --no-reload disable --now pacemaker.service")
+    assert read_enabled(node) == {"hashelld"}
     wait_running(node)
 
 
@@ -138,6 +167,7 @@ def test_removing_and_installing_the_packages_leaves_the_node_running(node):
     wait_running(node)
     assert read_pid(node) == before
     stop_and_start(node, "systemctl stop pacemaker", "systemctl disable pacemaker && systemctl start pacemaker")
+    assert read_enabled(node) == set() and set_at_boot(node, "enable") == {"hashelld"}
 
     before = read_pid(node)
     apt(node, "update")

@@ -289,8 +289,8 @@ Debian's unmodified tools ran these commands in order on two nodes, first under 
 then under hashell. Output and exit codes are compared after normalizing times, versions, call numbers, generated ids
 and file names. "same, other order" means that the line order varies, as it does on both stacks.
 
-"same" includes failing in the same way. In particular, **Pacemaker's `cibsecret` fails on hashell nodes**, as do
-`pcs cluster enable`, `disable` and `kill`. See the [limitations](limitations.md#pacemaker-and-its-tools).
+"same" includes failing in the same way. In particular, **Pacemaker's `cibsecret` fails on hashell nodes**, as does
+`pcs cluster kill`. See the [limitations](limitations.md#pacemaker-and-its-tools).
 
 | Command | Output and exit code |
 | --- | --- |

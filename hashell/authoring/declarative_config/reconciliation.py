@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field
 
@@ -13,23 +13,17 @@ from lxml.etree import _Element as Element
 from hashell.authoring.declarative_config.comparison import Key, compute_signature, identify, index_objects
 from hashell.authoring.declarative_config.runtime_values import (
     DAEMON_PROPERTIES,
-    OPERATOR_META,
-    carry_over,
-    find_matching_set,
     is_runtime_option,
-    list_agent_utilization,
     list_runtime_constraints,
 )
 from hashell.authoring.declarative_config.secret_masking import restore_secrets
+from hashell.authoring.declarative_config.state_keeping import keep_state, warn_of_overrides
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.edit.group_warnings import LostRestriction
 from hashell.grammar.edit.legacy_syntax import convert_legacy, preserve_stored
 from hashell.grammar.edit.normalization import statement_error
 from hashell.grammar.edit.objects import keep_order
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib
-from hashell.grammar.id_store import IdStore
 from hashell.grammar.syntax_tree import (
     CONTAINERS,
     DEFAULT_SET_IDS,
@@ -45,8 +39,6 @@ from hashell.model.cib.merge import owner_of
 from hashell.model.data_records import Record
 from hashell.model.fencing_proofs import PROOF_ATTRIBUTE
 from hashell.model.options.cluster import newer_name
-from hashell.model.query import CibQuery
-from hashell.model.values.scalars import is_true
 
 
 @dataclass
@@ -107,23 +99,20 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                     leftovers.extra.append(key.name)
         apply_statements(config, statements, Mode.UPDATE, previous=before)
         restore_secrets(config, before)  # validation rejects the masks that remain
-        # These settings are restored below.
-        config.notes[:] = [note for note in config.notes if not isinstance(note, LostRestriction)]
-        target, ids, query = index_objects(config), config.ids(), CibQuery(config.root)
+        target = index_objects(config)
         for constraint in list_runtime_constraints(config.root):
             if (resource := constraint.get("rsc")) and Key(resource) not in target:
                 detach(constraint)
             elif Key(constraint.get("id", "")) not in named:
                 leftovers.kept.append((constraint.get("id", ""), None))
+        kept = keep_state(before, config)
+        config.notes += warn_of_overrides(config, kept)
+        leftovers.kept += kept
         for key, old in current.items():
-            if key in named and key in target:
-                leftovers.kept += [(key.name, pair) for pair in _keep_settings(old, target[key], ids, query)]
+            if key.is_node and key in named and key in target:
+                target[key].attrib.update([pair for pair in attributes(old) if pair[0] not in target[key].attrib])
             elif key.is_node:
                 leftovers.kept += [(key.name, pair) for pair in old.iter("nvpair")]
-        for key, old in current.items():
-            if key in target and old.tag in RESOURCES:
-                leftovers.kept += [(key.name, pair) for pair in _keep_inherited(old, target[key], ids)]
-        config.notes += _warn_of_overrides(target, named, leftovers)
         _restore_equivalent(config, current)
         keep_order(config, before)
     return leftovers
@@ -237,76 +226,6 @@ def _reconcile_omitted_options(block: Element, specified: dict[str, str], leftov
             detach(pair)
         else:
             leftovers.extra.append(f"{block.get('id')}.{name}")
-
-
-def _keep_settings(old: Element, new: Element, ids: IdStore, query: CibQuery) -> Iterator[Element]:
-    """Copy run-time settings from an object's old definition to its new one, and yield the copied nvpairs.
-
-    These are node attributes, meta attributes such as target-role and the utilization that agents write, unless the
-    new definition sets them.
-    """
-    if old.tag == "node":
-        new.attrib.update([pair for pair in attributes(old) if pair[0] not in new.attrib])
-    elif new.tag not in RESOURCES:
-        return
-    specified = {(block.tag, pair.get("name")) for block in new for pair in block.findall("nvpair")}
-    runtime = {("meta_attributes", name) for name in OPERATOR_META}
-    if new.tag == "primitive" and old.find("utilization") is not None:
-        runtime |= {("utilization", name) for name in list_agent_utilization(query, new)}
-    for block in old.findall("*") if old.tag == "node" else old.iterchildren("meta_attributes", "utilization"):
-        if old.tag != "node" and block.find("rule") is not None and find_matching_set(new, block) is None:
-            continue  # no operator command writes a rule, so this set was removed from the files
-        for pair in block.findall("nvpair"):
-            setting = block.tag, pair.get("name")
-            if setting not in specified and (old.tag == "node" or setting in runtime):
-                carry_over(pair, new, ids)
-                yield pair
-
-
-def _keep_inherited(old: Element, new: Element, ids: IdStore) -> Iterator[Element]:
-    """Keep a resource stopped or unmanaged when it leaves the group or clone that made it so.
-
-    The former parent's `target-role`, `is-managed` or `maintenance` setting is copied to the resource, unless the new
-    configuration sets that attribute. Yield each nvpair that was copied.
-    """
-    lineage = [new, *new.iterancestors(*CONTAINERS)]
-    for container in old.iterancestors(*CONTAINERS):
-        if any(each.get("id") == container.get("id") for each in lineage):
-            continue
-        specified = {pair.get("name") for each in lineage for pair in each.iterfind("meta_attributes/nvpair")}
-        for pair in container.iterfind("meta_attributes/nvpair"):
-            name, value = pair.get("name", ""), pair.get("value", "")
-            restricts = {
-                "target-role": value.lower() == "stopped",
-                "is-managed": not is_true(value),
-                "maintenance": is_true(value),
-            }
-            if restricts.get(name) and name not in specified and pair.find("../rule") is None:
-                carry_over(pair, new, ids)
-                yield pair
-
-
-def _warn_of_overrides(target: dict[Key, Element], named: set[Key], leftovers: Leftovers) -> Iterator[CheckWarning]:
-    """Yield a warning for each meta attribute that `apply` keeps although it overrides a setting in the files.
-
-    For example, an operator set target-role=Stopped on a group member. That member stays stopped even though the
-    applied files set Started on the group.
-    """
-    kept = {
-        (owner, pair.get("name", "")): pair.get("value", "")
-        for owner, pair in leftovers.kept
-        if pair is not None and pair.get("name") in OPERATOR_META and Key(owner) in target
-    }
-    for (owner, name), value in kept.items():
-        for container in target[Key(owner)].iterancestors(*CONTAINERS):
-            ident, pair = container.get("id", ""), container.find(f"meta_attributes/nvpair[@name='{name}']")
-            if pair is None or Key(ident) not in named or (ident, name) in kept:
-                continue
-            if pair.get("value", "").lower() != value.lower():
-                message = f"{name}={value} is kept, although the files set {pair.get('value')} for {ident}"
-                yield CheckWarning(
-                    owner=owner, message=message, hint=f"to remove it: resource meta {owner} delete {name}"
-                )
 
 
 def _restore_equivalent(config: Configuration, current: dict[Key, Element]) -> None:

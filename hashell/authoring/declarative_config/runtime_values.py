@@ -22,7 +22,7 @@ from hashell.model.values.scalars import boolean
 OPERATOR_META = ("target-role", "is-managed", "maintenance")
 #: Each new DC overwrites these, taking the cluster's name from corosync.conf.
 DAEMON_PROPERTIES = (*SET_BY_CLUSTER, "cluster-name")
-_RUNTIME_PROPERTIES = (*DAEMON_PROPERTIES, "maintenance-mode", "stop-all-resources")
+RUNTIME_PROPERTIES = (*DAEMON_PROPERTIES, "maintenance-mode", "stop-all-resources")
 #: The utilization attributes that these agents set on their own resource, unless autoset_utilization_NAME is false.
 _AGENT_UTILIZATION = {
     "ocf:heartbeat:VirtualDomain": ("cpu", "host_memory", "hv_memory"),
@@ -37,7 +37,7 @@ def is_runtime_option(block: Element, name: str) -> bool:
     """
     if block.tag != "cluster_property_set":
         return name in OPERATOR_META
-    return name in _RUNTIME_PROPERTIES or NEWER_NAMES.get(name, name) not in PROPERTIES
+    return name in RUNTIME_PROPERTIES or NEWER_NAMES.get(name, name) not in PROPERTIES
 
 
 def list_agent_utilization(query: CibQuery, primitive: Element) -> list[str]:
@@ -101,14 +101,14 @@ def carry_over(pair: Element, owner: Element, ids: IdStore) -> None:
     """Copy an nvpair from the old CIB into an object of the new CIB, creating an attribute set if needed.
 
     The copy keeps its XML id unless that id is taken. This matters because a rolling upgrade uses the id to recognize
-    the settings that it made.
+    the settings that it made. It also keeps its position, so that an object that is otherwise the same does not change.
     """
     block = next(pair.iterancestors())
-    parent, added = find_matching_set(owner, block), deepcopy(pair)
+    parent, added, position = find_matching_set(owner, block), deepcopy(pair), block.index(pair)
     if parent is None:
-        parent, added = owner, deepcopy(block)
+        parent, added, position = owner, deepcopy(block), next(block.iterancestors()).index(block)
         added[:] = [*added.findall("rule"), deepcopy(pair)]
     for element in added.iter(etree.Element):
         if ident := element.get("id"):
             element.set("id", ids.new(ident))
-    parent.append(added)
+    parent.insert(position, added)

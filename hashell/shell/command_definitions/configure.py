@@ -253,7 +253,8 @@ def _commands() -> tuple[Command, ...]:
                 "everything except the nodes. push is like\nupdate, but also deletes the objects that are not in "
                 "the file. It keeps the nodes that the cluster\nhas seen, and all nodes if the file defines none.\n"
                 "\nreplace and push reject an empty file and refuse to delete a running resource; use\n`configure "
-                "delete --force` for that.",
+                "delete --force` for that. Every method keeps a stop, standby, maintenance or ban, unless the file\n"
+                "states another value.",
                 example="load update web.crm",
                 crmsh=
                     "better: an empty file is an error. If the file omits a running resource, `replace` changes "

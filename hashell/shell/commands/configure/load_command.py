@@ -11,6 +11,7 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.authoring.declarative_config.secret_masking import restore_secrets
+from hashell.authoring.declarative_config.state_keeping import describe_kept, keep_state
 from hashell.authoring.input_files import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
 from hashell.grammar.edit import objects
@@ -152,6 +153,8 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
             cib = Cib(space.config.root)
             _delete_unnamed(cib, statements, space.present())
             space.config.notes += [note for note in cib.notes if note.severity == "warning"]
+        kept = keep_state(before, space.config, replaces=method != "update")
+        space.config.notes += describe_kept(space.config, kept)
         if method != "update":
             refuse_deleting_running(session, session.workspace, before, fencing=False)
             if not in_order:

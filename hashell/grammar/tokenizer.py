@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from itertools import islice
 
-from hashell.grammar.diagnostics import LimitExceeded, OpenQuote
+from hashell.grammar.diagnostics import LimitExceeded, OpenQuote, StatementFault
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError, Place
 from hashell.model.text.input_limits import MAX_STATEMENT_LENGTH
@@ -70,6 +70,7 @@ class LogicalLine:
     file: str = ""
     comments: list[str] = field(default_factory=list)
     sources: dict[int, str] = field(default_factory=dict)
+    is_cut_off: bool = False  #: the input ends after a backslash, so the statement's next line is missing
 
     def place(self, offset: int) -> Place:
         """Return the source location of a character. Interactive input has no file or line number."""
@@ -101,6 +102,7 @@ def iter_lines(text: str, file: str = "", first_line: int = 1) -> Iterator[Logic
     length = 0
     comments: list[str] = []
     pending: LogicalLine | None = None
+    last_line = first_line + text.count("\n")
     for number, raw in enumerate(text.split("\n"), first_line):
         stripped = raw.strip()
         start = len(raw) - len(raw.lstrip())
@@ -119,12 +121,13 @@ def iter_lines(text: str, file: str = "", first_line: int = 1) -> Iterator[Logic
         pending.sources[number] = raw.rstrip("\r")
         if body == stripped:
             pending.text = "".join(parts)
+            pending.is_cut_off = not stripped and number == last_line
             if pending.text.strip():
                 pending.comments, comments = comments, []
                 yield pending
             pending = None
     if pending is not None and any(map(str.strip, parts)):
-        pending.text, pending.comments = "".join(parts), comments
+        pending.text, pending.comments, pending.is_cut_off = "".join(parts), comments, True
         yield pending
 
 
@@ -133,6 +136,14 @@ def check_length(line: LogicalLine) -> None:
     if len(line.text) > MAX_STATEMENT_LENGTH:
         message = f"the statement exceeds the limit of {MAX_STATEMENT_LENGTH:,} characters"
         raise HashellError(LimitExceeded(place=line.place(0), message=message, hint="check that it is the right file"))
+
+
+def check_complete(line: LogicalLine) -> None:
+    """Raise HashellError if the input ends in the middle of the line."""
+    if line.is_cut_off:
+        message = "the input ends after a backslash, so the statement is incomplete"
+        hint = "check that the input was not cut off, or remove the backslash"
+        raise HashellError(StatementFault(place=line.place(0), message=message, hint=hint))
 
 
 def split_words(line: LogicalLine) -> list[Word]:

@@ -1,4 +1,4 @@
-"""Batch mode: run commands from a file, standard input or the arguments. One failed line fails the batch."""
+"""Batch mode: run commands from a file, standard input or the arguments. A script stops at its first error."""
 
 from __future__ import annotations
 
@@ -79,9 +79,10 @@ class ScriptRun:
         self._failures: list[str] = []
         self._commits: list[str] = []
         self._host_changes: list[str] = []
+        self._has_more = True  # lines were left unrun
 
     def run(self) -> ExitCode:
-        """Run the commands, commit pending changes, and return the exit code of the first failure."""
+        """Run the commands, commit pending changes unless one stops the script, and return the first failure's code."""
         session = self._session
         try:
             if self._run_lines():
@@ -90,7 +91,7 @@ class ScriptRun:
                 only_last = session.place is not None and self._failures == [f"line {session.place.line}"]
                 if self._failures and (self._commits or self._host_changes or not only_last):
                     self._summarize()
-            else:
+            elif self._has_more or self._commits or self._host_changes or session.pending:
                 discarded = ", and the pending changes were not committed" if session.pending else ""
                 self._summarize(f"the script was aborted{discarded}")
         except KeyboardInterrupt:
@@ -106,7 +107,7 @@ class ScriptRun:
         session, unrecognized, is_checked = self._session, 0, False
         for line in apply_definitions(session, iter_lines(self._text, self._file)):
             session.place = line.place(0)
-            if session.is_strict and not is_checked:  # the script itself may have set the preference
+            if session.checks_scripts_first and not is_checked:  # the script itself may have set the preference
                 is_checked = True
                 if not self._check():
                     return False
@@ -114,7 +115,8 @@ class ScriptRun:
                 session.tell(diagnose_error_limit(session.place))
                 return False
             if not self._record(f"line {session.place.line}", partial(run_script_line, session, line)):
-                if session.is_strict:
+                if session.stops_at_errors:
+                    self._has_more = max(line.sources) <= self._text.rstrip().count("\n")
                     return False
                 # Only unknown commands count towards the limit: a script may delete many objects that are already gone.
                 unrecognized += not _names_command(session, line)
@@ -187,7 +189,7 @@ def _join(items: list[str]) -> str:
 def run_script_line(session: Session, line: LogicalLine) -> ExitCode:
     """Run one line of a script or paste. If it fails to switch the CIB, refuse changes until a switch succeeds.
 
-    The following lines were meant for another CIB than the one that is still in use.
+    Any lines that still run, as with --keep-going, were meant for another CIB than the one that is in use.
     """
     level = session.level
     code = run_line(session, line)
@@ -271,7 +273,7 @@ def apply_definitions(session: Session, lines: Iterable[LogicalLine]) -> Iterato
 
 
 def _is_definition(line: LogicalLine) -> bool:
-    return line.text.split(maxsplit=1)[0] in _KEYWORDS
+    return line.text.split(maxsplit=1)[0] in _KEYWORDS and not line.is_cut_off
 
 
 def _apply_valid_prefix(session: Session, lines: deque[LogicalLine], *, may_undo: bool) -> int:

@@ -15,7 +15,7 @@ from functools import partial
 
 from hashell.client.diagnostics import Note, failed
 from hashell.grammar.parse.character_checks import check_characters
-from hashell.grammar.tokenizer import LogicalLine, Word, split_words
+from hashell.grammar.tokenizer import LogicalLine, Word, check_complete, split_words
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.spelling import closest_match
@@ -55,7 +55,7 @@ def run_line(session: Session, line: LogicalLine) -> ExitCode:
     if session.options.echo:
         session.out(f".INP: {_redact(line)}")
     began = time.monotonic()
-    code = run_reporting_errors(session, lambda: run_words(session, split_words(line)))
+    code = run_reporting_errors(session, partial(_run_complete_line, session, line))
     if session.options.debug:
         session.tell(
             Note(
@@ -64,6 +64,11 @@ def run_line(session: Session, line: LogicalLine) -> ExitCode:
             )
         )
     return code
+
+
+def _run_complete_line(session: Session, line: LogicalLine) -> ExitCode:
+    check_complete(line)
+    return run_words(session, split_words(line))
 
 
 def _redact(line: LogicalLine) -> str:
@@ -207,13 +212,13 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
     """
 
     def run() -> ExitCode:
+        code = ExitCode.ERROR
         try:
-            return call(session, command, words)
+            code = call(session, command, words)
+            return code
         except HashellError as error:
             from hashell.shell.pcs_equivalents import find_equivalent
 
-            if session.is_strict and not any(level.leave for level in start):
-                session.drop_workspace()  # leaving `configure` would commit the part of the command that succeeded
             match error.diagnostics:
                 case [WrongArguments() as wrong]:
                     equivalent = find_equivalent([*session.path().split(), *(word.text for word in words)])
@@ -222,6 +227,8 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
                     raise HashellError(wrong.copy_with(equivalent=equivalent), exit_code=error.exit_code) from None
             raise
         finally:
+            if code is not ExitCode.OK and session.stops_at_errors and not any(level.leave for level in start):
+                session.drop_workspace()  # leaving `configure` would commit the part of the command that succeeded
             return_to(session, start)
 
     if _asks_for_help(command, words):

@@ -31,7 +31,8 @@ _FIELDS = {
         "FILE",
         completer="files",
     ): "",
-    Option("--strict", "check the script first; at a failure, stop and discard the pending changes"): "strict",
+    Option("--strict", "check the script's syntax first, and run nothing if it has an error"): "strict",
+    Option("--keep-going", "continue a script after an error, and commit the rest"): "keep_going",
     Option("--dry-run", "run on a copy of the CIB, and print the difference and the plan"): "dry_run",
     Option("-F --force", "answer yes to all prompts, and commit despite semantic errors"): "force",
     YES: "yes",
@@ -133,6 +134,8 @@ def _build_options(given: Arguments) -> Options:
         options.accepted = _parse_risk_names(given.values(ACCEPT_RISK.name))
     if options.at and not options.reports:
         raise OptionError("--at needs --report")
+    if options.strict and options.keep_going:
+        raise OptionError("--strict cannot be combined with --keep-going")
     if options.dry_run and options.reports:
         raise OptionError("--dry-run cannot be combined with --report")
     for assignment in given.values("--opt"):

@@ -88,7 +88,7 @@ PREFERENCES: dict[str, Preference] = {
             ("strict", "relaxed"),
         ),
         Preference("core.wait", "no", "wait after each change until the cluster has settled", _BOOLEAN),
-        Preference("core.strict", "no", "check a script first, and stop it at the first failure", _BOOLEAN),
+        Preference("core.strict", "no", "check a script's syntax before running it, as --strict does", _BOOLEAN),
         Preference("core.debug", "no", "print debugging details", _BOOLEAN),
         Preference("core.force", "no", "answer yes to all prompts", _BOOLEAN),
         Preference(

@@ -39,6 +39,7 @@ class Options:
     accepted: frozenset[Hazard] = frozenset()
     wait: bool = False
     strict: bool = False
+    keep_going: bool = False
     dry_run: bool = False
     is_from_monitor: bool = False  #: the command was typed in the monitor, which shows the progress of -w itself
     debug: bool = False
@@ -125,18 +126,18 @@ class Session(Context):
             relaxed=self.preferences.get("core.check_mode") == "relaxed",
             forced=self.options.force,
             at_once=self.interactive,
-            strict=self.refuses_impossible_values,
+            strict=True,
         )
 
     @property
-    def is_strict(self) -> bool:
+    def stops_at_errors(self) -> bool:
         """Whether a failed command ends the run and discards the pending changes."""
-        return not self.interactive and (self.options.strict or self.preferences.on("core.strict"))
+        return not (self.interactive or self.options.keep_going)
 
     @property
-    def refuses_impossible_values(self) -> bool:
-        """Whether a value such as ip=192.0.2.300 is an error. An ordinary script is only warned of it."""
-        return self.is_strict or (self.is_typed and not self.has_agreed)
+    def checks_scripts_first(self) -> bool:
+        """Whether a script is parsed completely before its first command runs."""
+        return self.stops_at_errors and (self.options.strict or self.preferences.on("core.strict"))
 
     def invoke(self, command: Command, arguments: list[Any]) -> object:
         """Call a command's handler. The sessions of `check` and --dry-run override this to skip commands."""

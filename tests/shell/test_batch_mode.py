@@ -1,4 +1,4 @@
-"""A script whose switch to another CIB fails changes nothing."""
+"""A script whose switch to another CIB fails changes nothing, even with --keep-going."""
 
 from __future__ import annotations
 
@@ -45,13 +45,13 @@ def shadow(cib_file: Path) -> Path:
     ],
 )
 def test_failed_switch_leaves_the_cib_unchanged(hashell: Hashell, cib_file: Path, switch: str) -> None:
-    assert hashell(stdin=f"{switch}\nnode standby node1\n{CHANGE}").code != 0
+    assert hashell("--keep-going", stdin=f"{switch}\nnode standby node1\n{CHANGE}").code != 0
     assert cib_file.read_text() == CIB
 
 
 @pytest.mark.parametrize("end", ["", "commit", "up", "quit", "cd ../resource"])
 def test_pending_changes_are_not_committed_after_a_failed_switch(hashell: Hashell, cib_file: Path, end: str) -> None:
-    assert hashell(stdin=f"configure\nproperty cluster-name=changed\ncib use old\n{end}\n").code == 1
+    assert hashell("--keep-going", stdin=f"configure\nproperty cluster-name=changed\ncib use old\n{end}\n").code == 1
     assert cib_file.read_text() == CIB
 
 
@@ -64,25 +64,27 @@ def test_no_changing_command_runs_after_a_failed_switch(hashell: Hashell, monkey
         for command in level.commands
         if command.changes or command.changes_hosts or command.edits or command.statement
     ]
-    hashell(stdin="\n".join(["cib import", *lines, "status"]))
+    hashell("--keep-going", stdin="\n".join(["cib import", *lines, "status"]))
     assert called == ["status"]
 
 
 @pytest.mark.parametrize("recovery", ["cib use old", "cib new old force", "cib delete old\ncib new old"])
 def test_later_switch_allows_changes_again(hashell: Hashell, cib_file: Path, shadow: Path, recovery: str) -> None:
-    hashell(stdin=f"cib new old\n{recovery}\n{CHANGE}")
+    hashell("--keep-going", stdin=f"cib new old\n{recovery}\n{CHANGE}")
     assert cib_file.read_text() == CIB and "changed" in shadow.read_text()
 
 
 def test_refused_definitions_do_not_block_a_later_switch(hashell: Hashell, shadow: Path) -> None:
     definitions = "".join(f"primitive refused{number} ocf:pacemaker:Dummy\n" for number in range(4))
-    hashell(stdin=f"configure\nshow\ncib new old\n{definitions}cib use old\nproperty cluster-name=changed\n")
+    hashell(
+        "--keep-going", stdin=f"configure\nshow\ncib new old\n{definitions}cib use old\nproperty cluster-name=changed\n"
+    )
     assert "changed" in shadow.read_text() and "refused" not in shadow.read_text()
 
 
 @pytest.mark.parametrize("failure", ["cib delete missing", "resource stop new", "stauts"])
 def test_other_failures_do_not_block_changes(hashell: Hashell, cib_file: Path, failure: str) -> None:
-    assert hashell(stdin=f"{failure}\n{CHANGE}").code != 0
+    assert hashell("--keep-going", stdin=f"{failure}\n{CHANGE}").code != 0
     assert "changed" in cib_file.read_text()
 
 

@@ -20,8 +20,8 @@ def test_single_command_is_committed(hashell: Hashell, cib_file: Path) -> None:
     assert '<primitive id="p"' in text and 'epoch="6"' in text and 'num_updates="0"' in text
 
 
-def test_batch_goes_on_after_an_error_and_fails(hashell: Hashell, cib_file: Path) -> None:
-    result = hashell("configure", stdin="primitive a Dummy\nbogus x\nprimitive b Dummy\n")
+def test_keep_going_continues_after_an_error_and_fails(hashell: Hashell, cib_file: Path) -> None:
+    result = hashell("--keep-going", "configure", stdin="primitive a Dummy\nbogus x\nprimitive b Dummy\n")
     assert result.code == 1
     assert "stdin:2" in result.err or "no such command" in result.err
     assert 'id="a"' in cib_file.read_text() and 'id="b"' in cib_file.read_text()

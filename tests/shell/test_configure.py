@@ -277,10 +277,10 @@ def test_a_script_that_ends_with_a_plan_changes_nothing(hashell: Hashell, cib_fi
 def test_refused_commit_is_retried_at_the_end_of_a_script_only_after_a_change(hashell: Hashell, cib_file: Path) -> None:
     before = cib_file.read_text()
     lines = "configure\nprimitive a Dummy\nprimitive q ocf:nope:Nope\ncommit\n"
-    refused = hashell(stdin=lines)
+    refused = hashell("--keep-going", stdin=lines)
     assert refused.code == 1 and refused.err.count("ocf:nope:Nope") == 1 and refused.err.count("nothing was") == 1
     assert cib_file.read_text() == before
-    assert hashell(stdin=lines + "delete q\n").code == 1
+    assert hashell("--keep-going", stdin=lines + "delete q\n").code == 1
     assert '"a"' in cib_file.read_text() and '"q"' not in cib_file.read_text()
 
 

@@ -112,7 +112,7 @@ def test_unrelated_file_is_refused_after_a_limited_number_of_errors(
 ) -> None:
     start = "" if "load" in command else "configure\n"  # `load` refuses a script with a single error
     Path("log").write_text(f"{start}{DUMMY}\n" + "Jan 1 00:00:00 node1 kernel: link up\n" * 5000)
-    result = hashell(*command.split(), "log")
+    result = hashell("--keep-going", *command.split(), "log")
     assert result.code and result.err.count("error:") == MAX_ERRORS + 1 and cib_file.read_text() == CIB
 
 
@@ -216,10 +216,10 @@ def test_bulk_definitions_equal_single_ones(hashell: Hashell, monkeypatch: pytes
     lines = [f"primitive r{n} ocf:pacemaker:Dummy" for n in range(20)]
     lines += [rng.choice(forms).format(*rng.sample(range(25), 3)) for _ in range(90)]
     script = "\n".join([*lines, "undo", "show xml", "reset"])
-    bulk = hashell("configure", stdin=script)
+    bulk = hashell("--keep-going", "configure", stdin=script)
     monkeypatch.setattr(batch_mode, "apply_definitions", lambda _session, lines: lines)
     Path("cib.xml").write_text(CIB)
-    assert bulk == hashell("configure", stdin=script) and "<group" in bulk.out
+    assert bulk == hashell("--keep-going", "configure", stdin=script) and "<group" in bulk.out
 
 
 def test_a_long_script_does_not_scan_the_cib_for_each_line(hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:

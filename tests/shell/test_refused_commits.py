@@ -1,4 +1,4 @@
-"""A refused commit lists the errors that it counts, and only strict mode or a terminal refuses an impossible value."""
+"""A refused commit lists the errors that it counts, and a new impossible value is such an error."""
 
 from __future__ import annotations
 
@@ -37,25 +37,25 @@ def test_every_counted_error_is_listed_once(
 
 
 @pytest.mark.parametrize("params", ["ip=127.0.0.300", "ip=2001:db8:::1", "ip=127.0.0.3 cidr_netmask=33"])
-def test_an_impossible_value_stops_only_a_strict_script(hashell: Hashell, cib_file: Path, params: str) -> None:
+def test_a_new_impossible_value_is_refused_unless_forced(hashell: Hashell, cib_file: Path, params: str) -> None:
     words = f"{VIP} {params}".split()
-    assert hashell("--strict", *words).code == 1 and "vip" not in cib_file.read_text()
-    result = hashell(*words)
+    assert hashell(*words).code == 1 and "vip" not in cib_file.read_text()
+    result = hashell("-F", *words)
     assert result.code == 0 and "cannot be" in result.err
-    assert hashell("--strict", "configure", "monitor", "vip", "10s").code == 0, "the value is not new"
+    assert hashell("configure", "monitor", "vip", "10s").code == 0, "the value is not new"
 
 
 @pytest.mark.parametrize("address", ["vip.example.com", "127.0.0.010"])
-def test_a_doubtful_value_is_only_a_warning_in_strict_mode(hashell: Hashell, address: str) -> None:
-    result = hashell("--strict", *VIP.split(), f"ip={address}")
+def test_a_doubtful_value_is_only_a_warning(hashell: Hashell, address: str) -> None:
+    result = hashell(*VIP.split(), f"ip={address}")
     assert result.code == 0 and address in result.err and "cannot be" not in result.err
 
 
 def test_resource_param_checks_the_value_too(hashell: Hashell, cib_file: Path) -> None:
     hashell(*VIP.split(), "ip=127.0.0.3")
     words = ["resource", "param", "vip", "set", "ip", "127.0.0.300"]
-    assert hashell("--strict", *words).code == 1 and "0.300" not in cib_file.read_text()
-    result = hashell(*words)
+    assert hashell(*words).code == 1 and "0.300" not in cib_file.read_text()
+    result = hashell("-F", *words)
     assert result.code == 0 and "cannot be" in result.err
 
 

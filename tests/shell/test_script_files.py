@@ -1,4 +1,4 @@
-"""Scripts and plain configurations with -f, `check`, --strict and --dry-run."""
+"""Scripts and plain configurations with -f, `check`, --strict, --keep-going and --dry-run."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.grammar.tokenizer import logical_lines
 from hashell.shell import dispatch, interactive
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
-from hashell.shell.commands.configure import load_command
+from hashell.shell.commands.configure import load_command, working_copy
 from hashell.shell.commands.script import wizards
 from hashell.shell.script_files import check_script
 from hashell.shell.session import Session
@@ -134,8 +134,69 @@ def test_every_example_passes_the_check(cib_file: Path) -> None:
             assert not check_script("\n".join([*path, command.example]), "example", [root])
 
 
-def test_default_run_ends_with_its_failures_and_commits(hashell: Hashell) -> None:
-    summary = hashell(stdin=f"{TYPO}up\nresource stop pg").err.splitlines()[-1]
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "colocation c inf pg fs\ncommit",
+        "delete nosuch",
+        "delete nosuch\nup\nresource stop first",
+        "delete nosuch\nquit",
+        f"primitive bad {DUMMY} nosuch=1\ncommit\ndelete bad\ncommit",
+        f'primitive cut {DUMMY} params fake="a',
+        f"primitive cut {DUMMY} \\",
+        f"primitive cut {DUMMY} \\\n",
+        f"primitive cut {DUMMY} \\\r\n",
+    ],
+)
+def test_script_stops_at_its_first_error_and_keeps_only_earlier_commits(hashell: Hashell, ending: str) -> None:
+    assert hashell("configure", "primitive", "first", DUMMY).code == 0
+    expected = hashell("configure", "show").out
+    assert hashell("configure", "delete", "first").code == 0
+    script = f"configure\nprimitive first {DUMMY}\ncommit\nprimitive fs {DUMMY}\nprimitive pg {DUMMY}\n{ending}"
+    assert hashell(stdin=script).code == 1
+    assert hashell("configure", "show").out == expected
+
+
+@pytest.mark.parametrize("command", ["-f", "configure load replace", "apply", "check"])
+def test_configuration_that_ends_after_a_backslash_is_refused(hashell: Hashell, cib_file: Path, command: str) -> None:
+    Path("cut.crm").write_text(f"primitive a {DUMMY}\nprimitive b {DUMMY} \\\n")
+    result = hashell(*command.split(), "cut.crm")
+    assert result.code and "cut.crm:2" in result.err and cib_file.read_text() == CIB
+
+
+def test_script_without_errors_commits_at_its_end(hashell: Hashell, cib_file: Path) -> None:
+    assert hashell("configure", stdin=f"primitive p {DUMMY} \\\n\n").code == 0 and 'id="p"' in cib_file.read_text()
+
+
+@pytest.mark.parametrize("options", [(), ("--keep-going",)])
+def test_failed_command_commits_its_other_part_only_with_keep_going(hashell: Hashell, options: tuple[str, ...]) -> None:
+    hashell("configure", "primitive", "p", DUMMY)
+    assert hashell(*options, "configure", "delete", "p", "nosuch").code == 1
+    assert bool(hashell("configure", "show", "p").code) == bool(options)
+
+
+def test_keep_going_accepts_no_risk(hashell: Hashell, cib_file: Path) -> None:
+    data = "primitive fs Filesystem device=/dev/sdb1 directory=/srv fstype=ext4"
+    script = f"configure\nproperty stonith-enabled=false\n{data}\ncommit\nprimitive p {DUMMY}\ncommit"
+    result = hashell("--keep-going", "-F", stdin=script)
+    assert result.code and "--accept-risk" in result.err and cib_file.read_text() == CIB
+
+
+def test_keep_going_overrides_the_preference_but_not_the_option(hashell: Hashell, cib_file: Path) -> None:
+    assert hashell("--keep-going", "--strict", stdin=TYPO).code == 64
+    assert hashell("--keep-going", "-o", "core.strict=yes", stdin=TYPO).code == 1 and 'id="pg"' in cib_file.read_text()
+
+
+def test_interrupted_script_commits_nothing_pending(
+    hashell: Hashell, cib_file: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    interrupt_after(monkeypatch, working_copy, "show")
+    assert hashell("--keep-going", stdin=f"configure\nprimitive p {DUMMY}\nshow\ncommit").code == 130
+    assert cib_file.read_text() == CIB
+
+
+def test_keep_going_ends_with_its_failures_and_commits(hashell: Hashell) -> None:
+    summary = hashell("--keep-going", stdin=f"{TYPO}up\nresource stop pg").err.splitlines()[-1]
     assert "failed at line 4;" in summary and "line 5 (fs, pg), line 7 (resource stop pg)" in summary
 
 
@@ -236,7 +297,7 @@ def test_dry_run_follows_the_preferences_of_the_script(hashell: Hashell, prefere
 
 
 def test_dry_run_does_not_claim_a_commit(hashell: Hashell) -> None:
-    assert "would be committed at line 5" in hashell("--dry-run", stdin=TYPO).err
+    assert "would be committed at line 5" in hashell("--dry-run", "--keep-going", stdin=TYPO).err
 
 
 def interrupt_after(monkeypatch: pytest.MonkeyPatch, owner: object, name: str) -> None:

@@ -22,7 +22,13 @@ hashell has the levels, commands, abbreviations and configuration language of cr
 - **new**: not in crmsh.
 - **refused**: not supported; the note gives the reason or an alternative.
 
-A script with a failing line exits with that line's code. crmsh exits with 0 if the last line is `quit`.
+**A script stops at its first error**, discards its pending changes, and exits with that line's code. crmsh continues,
+commits the rest, and exits with 0 if the last line is `quit`. `--keep-going` continues as crmsh does. Input that ends \
+after a backslash is an error, and so is an address that cannot exist.
+
+**`configure load` and `cib commit` \
+[keep a later stop, standby, maintenance or ban](../operate/shell.md#what-a-file-leaves-alone)**,
+unless the file or shadow CIB states it. crmsh ends them.
 
 ## Forms that crmsh's manual omits
 

@@ -32,7 +32,7 @@ from hashell.grammar.syntax_tree import (
     keyword_of_xml,
     xml_safe,
 )
-from hashell.grammar.tokenizer import LogicalLine, Word, check_length, iter_lines, split_words
+from hashell.grammar.tokenizer import LogicalLine, Word, check_complete, check_length, iter_lines, split_words
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.text.input_limits import MAX_ERRORS
@@ -101,6 +101,7 @@ class CrmParser:
 
     def parse_line(self, line: LogicalLine) -> Statement:
         """Parse one logical line. Raises HashellError."""
+        check_complete(line)
         if line.text[:3].lower() == "xml" and (len(line.text) == 3 or line.text[3].isspace()):
             check_length(line)
             whole = Word(line.text, line, 0, len(line.text))

@@ -25,9 +25,9 @@ from hashell.shell.session import Session
 
 
 def check_hosts(session: Session, text: str, file: str) -> ExitCode:
-    """If a script prepares hosts, make it strict and raise HashellError with all its missing prerequisites."""
+    """If a script prepares hosts, ignore --keep-going and raise HashellError with its missing prerequisites."""
     if calls := _parse(session, text, file):
-        session.options.strict = True  # each line builds on the previous one
+        session.options.keep_going = False  # each line builds on the previous one
         session.note("checking the hosts")
         preflight = Preflight(session)
         preflight.run(calls)

@@ -250,7 +250,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
 def _check_parameter(session: Session, name: str, before: _Element, after: _Element) -> None:
     """Report an impossible value or an unknown node that an edit gives a resource, as a commit would.
 
-    Raises HashellError for such a value in strict mode, or if the user at a terminal does not insist on it.
+    Raises HashellError for an impossible value, unless the user insists on it at a terminal or with -F.
     """
     from hashell.authoring.cluster_agents import ClusterAgents
     from hashell.grammar.checks.node_lists import check_node_lists
@@ -265,9 +265,9 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
     found = check(after)
     old = check(before) if found else []
     for each in (each for each in found if each not in old):
-        if not (isinstance(each, ImpossibleValue) and session.refuses_impossible_values) or session.options.force:
+        if not isinstance(each, ImpossibleValue) or session.options.force:
             session.tell(each)
-        elif session.is_strict or not session.insist(f"{each.text()}. Set it anyway"):
+        elif not (session.is_typed and session.insist(f"{each.text()}. Set it anyway")):
             raise HashellError(each.as_error())
 
 

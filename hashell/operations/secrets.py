@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
 
 from lxml.etree import _Element as Element
@@ -14,7 +14,7 @@ from hashell.client.secrets.node_discovery import Nodes
 from hashell.client.secrets.updates import Update
 from hashell.client.secrets.value_reader import read_value, validate_value
 from hashell.client.sources import LiveSource
-from hashell.deploy.secrets.cluster_secrets import refuse_fencing_newline
+from hashell.deploy.secrets.cluster_secrets import ClusterSecrets, refuse_fencing_newline
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.secret_references import Secret, find_ban, is_portable, remove_ban, required_secrets
 from hashell.model.diagnostics import HashellError
@@ -126,7 +126,7 @@ class SecretSync:
             self.changes.append(Change("/".join(secret), "secret", action, states, HIDDEN))
             require_readable_value(self._context, value)
 
-    def deliver(self, commit: Callable[[], None]) -> None:
+    def deliver(self, commit: Callable[[], object]) -> None:
         """Write the secret files on the nodes, then call `commit`. If either fails, restore the former files."""
         if self._update is None or not self.changes:
             commit()
@@ -139,6 +139,23 @@ class SecretSync:
             self._update.roll_back()
             raise
         self._context.connection.count_change()
+
+
+def commit_with_secrets(
+    context: Context, before: Element, after: Element, values: Mapping[str, str], commit: Callable[[], object]
+) -> None:
+    """Store the secrets that a change of the live cluster adds, and call `commit`. Raises HashellError.
+
+    `values` holds the secrets by parameter name.
+    """
+    source, existing = context.cluster().source, required_secrets(before)
+    assert isinstance(source, LiveSource)
+    added = (secret for secret in required_secrets(after) if secret not in existing)
+    secrets = {secret: values[secret.parameter] for secret in added if secret.parameter in values}
+    for value in values.values():
+        validate_value(value)
+    with ClusterSecrets(context.connection, source.settings, context.tell).lock():
+        SecretSync(context, before, after, secrets).deliver(commit)
 
 
 def _find_users(cib: Element, nodes: Nodes) -> dict[Secret, set[str]]:

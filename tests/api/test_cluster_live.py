@@ -133,6 +133,19 @@ def test_secrets_reach_all_nodes_and_are_compared(live: api.Cluster, cluster: Pa
     assert first.read_text().strip() == second.read_text().strip() == "opensesame"
 
 
+def test_wizard_stores_its_password_on_the_nodes(live: api.Cluster, cluster: Path) -> None:  # noqa: F811
+    controllers = "controllers=node1=127.0.0.1 node2=127.0.0.2"
+    assert run("configure", "property", "maintenance-mode=true").code == 0
+    try:
+        result = run("-F", "script", "run", "fencing-redfish", "username=lab", "password=Xq7-bmc", controllers)
+        assert result.code == 0, result.err
+        assert live.configuration().text.count("lrm://") == 2
+        assert "ssl_insecure" not in live.configuration().text
+        assert [path.read_text().strip() for path in cluster.glob("embedded/**/power-*/password")] == ["Xq7-bmc"] * 4
+    finally:
+        run("-F", "configure", "property", "stonith-enabled=false", "maintenance-mode=false")
+
+
 def test_a_run_killed_after_any_write_is_continued_by_the_next(live: api.Cluster, tmp_path: Path) -> None:
     (tmp_path / "new.crm").write_text(WITHOUT_DISK.replace("hunter2", "lrm://"))
     words = ["apply", str(tmp_path / "new.crm"), "--prune", "--allow=stop,restart,move", f"--secrets={tmp_path}"]

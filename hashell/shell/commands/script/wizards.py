@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from functools import partial
+
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.wizards import Wizard, WizardParameter, load_wizard, wizard_names
 from hashell.client.diagnostics import Note, Warned, failed
@@ -9,7 +12,7 @@ from hashell.grammar.edit.statements import Mode
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.secrets import redact_configuration, redact_value
+from hashell.model.secrets import PLACEHOLDER, redact_configuration, redact_value
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.commit import commit_workspace
 from hashell.shell.command_table import load_handler
@@ -121,11 +124,14 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
         _ask_missing(session, wizard, given)
     if request.prepares:
         return ExitCode(load_handler("cluster.preparation:run_with_preparation")(session, wizard, given, commit=commit))
-    text = wizard.generate(given)
+    values = wizard.values(given)
+    names = [each.name for each in wizard.parameters if each.kind == "secret" and not session.is_file]
+    secrets = {name: values[name] for name in names if values[name] not in ("", PLACEHOLDER)}
+    text = wizard.generate(given | dict.fromkeys(secrets, PLACEHOLDER))
     session.out(redact_configuration(text).rstrip("\n"))
     session.out()
     try:
-        return apply_text(session, text, wizard.name, commit=commit)
+        return apply_text(session, text, wizard.name, commit=commit, secrets=secrets)
     finally:
         session.drop_workspace()
 
@@ -148,8 +154,19 @@ def _ask_missing(session: Session, wizard: Wizard, given: dict[str, str]) -> Non
                 given[parameter.name] = answer
 
 
-def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: Mode = Mode.CREATE) -> ExitCode:
-    """Apply a wizard's configuration statements, preview their effect, and optionally confirm and commit."""
+def apply_text(
+    session: Session,
+    text: str,
+    origin: str,
+    *,
+    commit: bool,
+    mode: Mode = Mode.CREATE,
+    secrets: Mapping[str, str] | None = None,
+) -> ExitCode:
+    """Apply a wizard's configuration statements, preview their effect, and optionally confirm and commit.
+
+    `secrets` holds the values of the text's placeholders, by parameter name.
+    """
     space = session.workspace
     space.apply(space.parser.parse_text(text, f"({origin})").check(), mode)
     refused, found = space.findings()
@@ -165,5 +182,11 @@ def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: 
     if not session.ask("Do you want to commit this?", default=True):
         session.note("the wizard's configuration was not committed")
         return ExitCode.OK
-    commit_workspace(session, space)
+    if secrets:
+        from hashell.operations.secrets import commit_with_secrets
+
+        send = partial(commit_workspace, session, space)
+        commit_with_secrets(session, space.present(), space.outcome(), secrets, send)
+    else:
+        commit_workspace(session, space)
     return ExitCode.OK

@@ -14,6 +14,7 @@ from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, Uns
 from hashell.model.token_checks import TokenMismatch, check_dlm, check_watchdog
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
+from hashell.stack.limited_reads import read_text
 from hashell.stack.watchdog import sbd
 from hashell.stack.watchdog.sbd_config import split_devices
 from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
@@ -121,7 +122,7 @@ def _read_booth(unreadable: list[str]) -> dict[str, float]:
     found: dict[str, float] = {}
     for path in sorted(BOOTH.glob("*.conf")):
         try:
-            found |= parse_acquire_after(path.read_text(encoding="utf-8-sig", errors="replace"))
+            found |= parse_acquire_after(read_text(path))
         except OSError:
             unreadable.append(str(path))
     return found

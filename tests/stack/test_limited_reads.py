@@ -21,7 +21,7 @@ READERS = {
     },
     "archives, logs and file signatures, read in part or with a limit of their own": {
         "client/sources.py": 3, "deploy/archive/backup.py": 1, "deploy/rolling_upgrade/install_wheel.py": 1,
-        "status/history/archives.py": 4, "status/history/collector.py": 1, "status/history/report_layout.py": 1,
+        "status/history/archives.py": 4, "status/history/collector.py": 2, "status/history/report_layout.py": 1,
     },
     "input from the calling agent or daemon": {
         "agenttools/attrd_updater.py": 1, "agenttools/fence_lease.py": 1,
@@ -32,8 +32,7 @@ READERS = {
         "tui/web_server.py": 1,
     },
     "files of the kernel, the distribution or another program": {
-        "agenttools/drbd_fence_peer.py": 1, "agenttools/drbd_state.py": 1, "cli.py": 1, "client/timing_report.py": 1,
-        "client/user_identity.py": 3,
+        "agenttools/drbd_fence_peer.py": 1, "agenttools/drbd_state.py": 1, "cli.py": 1, "client/user_identity.py": 3,
         "client/voters.py": 1, "deploy/corosync/conf_updates.py": 1, "deploy/host_setup/addresses.py": 1,
         "deploy/host_setup/packages.py": 2, "deploy/paf/instance.py": 2, "distribution.py": 1,
         "health/probe_script.py": 2, "ra/exec_errors.py": 1, "ra/lsb.py": 1, "ra/replication_links.py": 2,
@@ -58,7 +57,8 @@ READERS = {
         "stack/embedded/remote_nodes.py": 1, "stack/fencing_lease/lease_guard.py": 1,
         "stack/membership/state_files.py": 3, "stack/remoted/daemon.py": 1, "stack/schedulerd/saved_inputs.py": 1,
         "stack/stonithd/daemon.py": 2, "stack/supervisor/node_lock.py": 2, "stack/watchdog/self_fencing.py": 1,
-        "stack/watchdog/stop_proof.py": 1, "status/history/fetcher.py": 2, "tui/cluster_changes/command_runner.py": 1,
+        "stack/watchdog/stop_proof.py": 1, "status/history/fetcher.py": 2,
+        "status/history/report_redaction.py": 2, "tui/cluster_changes/command_runner.py": 1,
     },
 }  # fmt: skip
 _WHOLE_FILE = ("read_text", "read_bytes", "FileType", "ZipFile", "iterparse")
@@ -92,7 +92,8 @@ def find_readers() -> Counter[str]:
 
 def test_no_code_bypasses_the_shared_reader() -> None:
     allowed = sum(map(Counter, READERS.values()), Counter())
-    assert not find_readers() - allowed, "use hashell.stack.limited_reads, or list the module with its reason"
+    unlisted = find_readers() - allowed
+    assert not unlisted, "use hashell.stack.limited_reads, or list the module with its reason"
 
 
 @pytest.mark.parametrize(("encoding", "newline"), [("utf-8-sig", "\r\n"), ("utf-16", "\n"), ("utf-8", "\r")])

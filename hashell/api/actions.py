@@ -97,6 +97,7 @@ class ActionRequest:
         risks = caller.find_quorum_risks() if is_written else []
         if caller.is_status_hidden() or (is_acl_filtered(before) and not caller.is_file):
             return build_plan(
+                before,
                 changes,
                 (),
                 [
@@ -116,7 +117,7 @@ class ActionRequest:
         elif changes and not steps and self._is_disruption_expected():
             message = f"the {self._verb} of {self._target} causes no action now, but stays in force and can do so later"
             notes = [*notes, Warned(message=message, hint=f"see `why {self._target}`")]
-        return build_plan(changes, steps, [*reviews, *fencing_gap_warnings(before, after.root), *notes], risks)
+        return build_plan(before, changes, steps, [*reviews, *fencing_gap_warnings(before, after.root), *notes], risks)
 
     def _predict_steps(self, after: Element) -> list[Step]:
         caller, before = self._caller, self._before
@@ -220,4 +221,4 @@ def plan_fencing(caller: Caller, runner: Runner) -> Plan:
         message = f"if {node} is still running, {names} may run twice, which can corrupt data"
         notes.append(Warned(message=message, hint=f"check that {node} is powered off"))
     change = Change(node, "state", "update", f"{node} is {state}", f"{node} is fenced")
-    return build_plan([change], steps, notes, runner.find_risks())
+    return build_plan(before, [change], steps, notes, runner.find_risks())

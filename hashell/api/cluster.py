@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Self
 
 from hashell.api.actions import ActionRequest
-from hashell.authoring.declarative_config.text_editing import compute_revision, render_editable
+from hashell.authoring.declarative_config.revisions import Revision
+from hashell.authoring.declarative_config.text_editing import render_editable
 from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import ChangeImpossible, NeedsLiveCluster, failed
 from hashell.client.sources import FileSource, Source, find_source
@@ -152,8 +153,9 @@ class Cluster:
 
     def configuration(self) -> Configuration:
         """Return the configuration as crm text with secrets masked, for display or as input to `edit`."""
-        text = render_editable(Workspace(self._begin().connection, self._caller).config)
-        return Configuration(text, compute_revision(text))
+        config = Workspace(self._begin().connection, self._caller).config
+        text = render_editable(config)
+        return Configuration(text, str(Revision.of(text, config.root)))
 
     def plan(self, text: Text, *, prune: bool = False, secrets: FilePath | None = None, force: bool = False) -> Plan:
         """Preview the changes and cluster actions that applying crm configuration text would cause (a dry run)."""

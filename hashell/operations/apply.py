@@ -15,7 +15,8 @@ from functools import partial
 from lxml import etree
 
 from hashell.authoring.cluster_agents import ClusterAgents
-from hashell.authoring.declarative_config.text_editing import compute_revision, render_editable
+from hashell.authoring.declarative_config.revisions import Revision
+from hashell.authoring.declarative_config.text_editing import render_editable
 from hashell.client.diagnostics import Conflict, failed
 from hashell.client.sources import LiveSource
 from hashell.deploy.secrets.cluster_secrets import ClusterSecrets
@@ -34,7 +35,7 @@ from hashell.operations.commit import (
 from hashell.operations.deletions import build_stopping_cib
 from hashell.operations.errors import with_exit_code
 from hashell.operations.goals import Goal, State
-from hashell.operations.plans import authorize, summarize_changes
+from hashell.operations.plans import authorize, list_changes, replaces_secret, summarize_changes
 from hashell.operations.proposal import Proposal, TextRequest, propose
 from hashell.operations.results import DISRUPTIONS, Plan
 from hashell.operations.wait import take_baseline, wait_for_goals
@@ -63,11 +64,15 @@ def converge(caller: Caller, request: TextRequest, allow: Collection[str], expec
     source, is_locked = caller.cluster().source, False
     baseline = take_baseline(caller) if wait != 0 else None
     begun: Plan | None = None  # the plan for which resources have been stopped
+    read = etree.Element("cib")  # the CIB of the previous attempt
     with ExitStack() as stack:
         for _ in range(_ATTEMPTS):
             proposal = propose(caller, request, checks_hosts=False)
             if begun is not None:
                 _require_remainder(begun, proposal.plan, is_exact=bool(expect))
+                if expect:
+                    _require_same_secrets(begun, read, proposal.before)
+            read = proposal.before
             authorize(caller, proposal.plan, allow, "" if begun else expect, is_reviewed=request.force or bool(expect))
             caller.plan = begun or proposal.plan
             if proposal.secrets.changes and isinstance(source, LiveSource) and not is_locked:
@@ -123,7 +128,23 @@ def _stop_resources(caller: Caller, request: TextRequest, proposal: Proposal, se
     if request.revision is None:
         return request
     text = render_editable(Configuration(stopping, ClusterAgents(caller.connection)))
-    return replace(request, revision=compute_revision(text))
+    return replace(request, revision=str(Revision.of(text, stopping)))
+
+
+def _require_same_secrets(approved: Plan, read: etree._Element, current: etree._Element) -> None:
+    """Raise HashellError if a secret that the plan would replace has changed while resources were being stopped."""
+    replaced = {change.id for change in approved.changes if replaces_secret(change)}
+    changes = list_changes(Configuration(read), Configuration(current)) if replaced else []
+    if any(change.secrets and change.id in replaced for change in changes):
+        raise _build_plan_changed_error()
+
+
+def _build_plan_changed_error() -> HashellError:
+    return failed(
+        "the plan changed while resources were being stopped for deletion",
+        "those resources stay stopped; review the new plan and apply it",
+        reason="plan-changed",
+    )
 
 
 def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> None:
@@ -138,8 +159,4 @@ def _require_remainder(approved: Plan, remaining: Plan, *, is_exact: bool) -> No
     if not set(summarize_changes(remaining.changes)) <= set(summarize_changes(approved.changes)) or (
         is_exact and not new <= old
     ):
-        raise failed(
-            "the plan changed while resources were being stopped for deletion",
-            "those resources stay stopped; review the new plan and apply it",
-            reason="plan-changed",
-        )
+        raise _build_plan_changed_error()

@@ -9,8 +9,11 @@ import json
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
+from lxml.etree import _Element as Element
+
 from hashell.authoring.declarative_config.comparison import index_objects
 from hashell.authoring.declarative_config.reconciliation import Leftovers
+from hashell.authoring.declarative_config.revisions import format_version
 from hashell.authoring.declarative_config.runtime_values import list_volatile_pairs
 from hashell.authoring.declarative_config.secret_masking import build_masked_copy, list_changed_secrets, mask_attribute
 from hashell.authoring.declarative_config.text_editing import compute_revision
@@ -20,6 +23,7 @@ from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.hazards import Hazard
+from hashell.model.secrets import HIDDEN
 from hashell.operations.context import Context
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Refused
@@ -88,12 +92,20 @@ def summarize_changes(changes: Iterable[Change]) -> list[tuple[str, ...]]:
     The old text of a deleted object is omitted, because stopping a resource before its deletion alters that text.
     """
     return sorted(
-        (each.kind, each.id, each.action, "" if each.action == "delete" else each.before, each.after)
+        (each.kind, each.id, each.action, "" if each.action == "delete" else each.before, each.after, *each.secrets)
         for each in changes
     )
 
 
+def replaces_secret(change: Change) -> bool:
+    """Return whether a change overwrites or removes a secret of an object that it keeps."""
+    if change.action != "update":
+        return False
+    return change.kind == "secret" or bool(change.secrets) or change.before.count(HIDDEN) > change.after.count(HIDDEN)
+
+
 def build_plan(
+    cib: Element,
     changes: Sequence[Change],
     steps: Sequence[Step],
     diagnostics: Sequence[Diagnostic],
@@ -102,15 +114,17 @@ def build_plan(
 ) -> Plan:
     """Build the API's `Plan` result from configuration changes, predicted cluster actions and diagnostics.
 
-    Its id is a hash of the changes, disruptions and risks.
+    Its id is a hash of the changes, disruptions and risks. It must not depend on the value of a secret, or a reader
+    could test guesses. A plan that replaces a secret is tied to the version of `cib`, the current CIB, instead.
     """
     leftovers = leftovers or Leftovers()
     disruptive = sorted((s.disruption, s.action, s.resource, s.origin, s.node) for s in steps if s.disruption)
     warnings = {message.text: message for message in map(_convert_risk, risks)}
     messages = (*warnings.values(), *(each for each in convert_diagnostics(diagnostics) if each.text not in warnings))
     reviewed = [each.text for each in messages if each.risk or each.reason == _REVIEW]
+    version = [format_version(cib)] if any(map(replaces_secret, changes)) else []
     return Plan(
-        id=compute_revision(json.dumps([summarize_changes(changes), disruptive, reviewed])),
+        id=compute_revision(json.dumps([summarize_changes(changes), disruptive, reviewed, *version])),
         changed=bool(changes),
         changes=tuple(changes),
         steps=tuple(steps),

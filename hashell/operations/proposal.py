@@ -16,9 +16,10 @@ from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.comparison import Key, identify
 from hashell.authoring.declarative_config.reconciliation import Leftovers, reconcile
+from hashell.authoring.declarative_config.revisions import Revision
 from hashell.authoring.declarative_config.runtime_values import find_lost_constraints
 from hashell.authoring.declarative_config.secret_masking import mask_attribute
-from hashell.authoring.declarative_config.text_editing import apply_edited, compute_revision, render_editable
+from hashell.authoring.declarative_config.text_editing import apply_edited, render_editable
 from hashell.authoring.record_keeping import check_adoptions
 from hashell.authoring.validation import downgrade_to_warning
 from hashell.authoring.workspace import Workspace
@@ -31,7 +32,7 @@ from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement, attributes, su
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import is_secret
-from hashell.model.text.input_limits import MAX_LINES, MAX_TEXT_BYTES
+from hashell.model.text.input_limits import MAX_TEXT_BYTES, InputTooLarge, check_statements
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import Edit, edit_copy
@@ -117,7 +118,7 @@ def propose(caller: Caller, request: TextRequest, *, checks_hosts: bool = True) 
         risks += [risk for risk in list_risks(caller, before, after) if risk.harm is not Harm.STOP or risk.warning]
     if checks_hosts:
         warn_of_unfit_hosts(caller, before, after)
-    plan = build_plan([*changes, *secrets.changes], steps, caller.take_messages(), risks, leftovers)
+    plan = build_plan(before, [*changes, *secrets.changes], steps, caller.take_messages(), risks, leftovers)
     return Proposal(plan, before, after if changes else before, secrets, named, to_stop)
 
 
@@ -127,7 +128,7 @@ def _build_target(workspace: Workspace, request: TextRequest) -> tuple[list[Stat
             workspace.config.root = edit_copy(workspace.config.root, request.edit)
         return [], Leftovers()
     original = "" if request.revision is None else render_editable(workspace.config)
-    if request.revision not in (None, compute_revision(original)):
+    if request.revision is not None and not Revision.of(original, workspace.config.root).matches(request.revision):
         error = failed(
             "the configuration has changed since it was read",
             "read it again and repeat the edit",
@@ -211,12 +212,12 @@ def parse_files(files: Mapping[str, str], *, deletes: bool) -> list[Statement]:
     parser, result = CrmParser(), ParseResult()
     defined: dict[Key, Statement] = {}
     for name, text in files.items():
-        if len(text) > MAX_TEXT_BYTES or text.count("\n") > MAX_LINES:
-            raise failed(
-                f"{name or 'the text'} exceeds {MAX_TEXT_BYTES:,} characters or {MAX_LINES:,} lines",
-                "split it",
-                reason="invalid-file",
-            )
+        try:
+            if len(text) > MAX_TEXT_BYTES:
+                raise InputTooLarge(f"{MAX_TEXT_BYTES:,} characters")
+            check_statements(text)
+        except InputTooLarge as error:
+            raise failed(f"cannot read {name or 'the text'}: {error}", "split it", reason="invalid-file") from None
         if deletes and name and not text.strip():
             raise failed(f"{name} is empty", "omit the file, or put a comment in it", reason="empty-configuration")
         parsed = parser.parse_text(text.removeprefix("\ufeff").replace("\r\n", "\n"), name or "<text>")

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import shlex
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from hashell import api
-from tests.api.site import list_changes
+from hashell.authoring.declarative_config import revisions
+from hashell.shell import batch_mode
+from hashell.shell.session import Session
+from tests.api.site import WEB, list_changes, settle
 from tests.support.hashellcommand import Hashell
 
 
@@ -45,6 +50,64 @@ def test_lines_can_be_deleted_and_added(site: api.Cluster) -> None:
     result = edit(site, "location home web 10: node1", "property batch-limit=5")
     assert list_changes(result) == {"delete home", "update cib-bootstrap-options"}
     assert "stonith-enabled=false" in site.configuration().text
+
+
+def test_a_changed_password_makes_the_revision_stale(site: api.Cluster, cib_file: Path) -> None:
+    shown = site.configuration()
+    (change,) = edit(site, "******", "first").changes
+    assert change.secrets == ("passwd",) and site.configuration().text == shown.text
+    with pytest.raises(api.HashellError) as error:
+        site.edit(shown.text.replace("******", "second"), shown.revision, allow=api.DISRUPTIONS)
+    assert error.value.exit_code == 103 and '"first"' in cib_file.read_text()
+
+
+def test_another_process_accepts_a_revision_until_a_password_changes(site: api.Cluster, monkeypatch) -> None:
+    shown = site.configuration()
+    monkeypatch.setattr(revisions, "_KEY", b"the key of another process")
+    assert not site.plan_edit(shown.text, shown.revision).changed
+    edit(site, "******", "first")
+    with pytest.raises(api.HashellError):
+        site.plan_edit(shown.text, shown.revision)
+
+
+def test_a_reader_cannot_test_a_guess_against_a_revision_or_plan_id(site: api.Cluster, cib_file: Path, monkeypatch):
+    def compute_ids() -> tuple[set[str], str]:
+        shown = site.configuration()
+        return set(shown.revision.split("-")), site.plan_edit(shown.text.replace("******", "new"), shown.revision).id
+
+    published, plan_id = compute_ids()
+    monkeypatch.setattr(revisions, "_KEY", b"the key of the reader's process")
+    right = compute_ids()
+    cib_file.write_text(cib_file.read_text().replace("hunter2", "wrong-guess"))
+    settle(cib_file)
+    wrong = compute_ids()
+    assert right[0] & published == wrong[0] & published and right[1] == wrong[1] == plan_id
+
+
+@pytest.mark.parametrize("replacement", ["passwd=mine", ""])
+def test_apply_expect_does_not_replace_a_newer_password(site, hashell: Hashell, cib_file: Path, replacement) -> None:
+    text = WEB.replace("passwd=hunter2", replacement)
+    reviewed = site.plan(text).id
+    assert hashell("resource", "param", "www", "set", "passwd", "newer").code == 0
+    words = ("apply", "--allow", "restart", "-")
+    assert hashell(*words, "--expect", reviewed, stdin=text).code == 11 and "newer" in cib_file.read_text()
+    assert hashell(*words, "--expect", site.plan(text).id, stdin=text).code == 0
+
+
+def test_plan_id_tells_whether_a_password_changes_too(site: api.Cluster) -> None:
+    text = WEB.replace("fake=1", "fake=2")
+    assert site.plan(text).id != site.plan(text.replace("hunter2", "other")).id
+
+
+def test_the_shell_does_not_replace_a_password_that_changed_during_an_edit(site, cib_file: Path, monkeypatch) -> None:
+    other = f"sed -i 's/hunter2/first/; s/ epoch=./&9/' {cib_file}"
+    editor = ["sh", "-c", f"{other}; sed -i 's/passwd=[^ ]*/passwd=second/' $0"]
+    monkeypatch.setenv("VISUAL", shlex.join(editor))
+    session = Session()
+    session.terminal = session.options.yes = True
+    with closing(session):
+        code, *_ = batch_mode.run_arguments(session, ["configure", "edit", "www"])
+    assert code == 103 and '"first"' in cib_file.read_text()
 
 
 def test_a_concurrent_edit_conflicts_but_a_promotion_score_does_not(site: api.Cluster, hashell: Hashell) -> None:

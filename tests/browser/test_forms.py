@@ -25,6 +25,15 @@ def test_an_edit_keeps_the_masked_secret(site, console):
     assert "hunter2" in site.shell("configure", "show", "xml", "mail")
 
 
+def test_the_plan_names_a_changed_password(console):
+    console.button("mail").click()
+    console.button("Edit mail").click()
+    console.form.locator("input[type=password]").fill("hunter3")
+    console.button("Review…").click()
+    expect(console.plan.locator(".diff")).to_contain_text("passwd")
+    expect(console.plan).not_to_contain_text("hunter3")
+
+
 def test_a_conflicting_edit_from_a_second_browser_is_refused_and_keeps_its_input(site, console):
     with console.page.context.browser.new_context() as context:
         context.set_default_timeout(90_000)

@@ -17,6 +17,7 @@ from hashell.grammar.agent_metadata import AgentDirectory
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import object_error, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, PROPERTY_LIKE, keyword_of
+from hashell.model.secrets import is_secret
 
 # Prefix of the `new_form` argument that selects a wizard.
 WIZARD = "wizard:"
@@ -98,7 +99,7 @@ class WizardForm:
         return Field(
             parameter.name,
             parameter.about,
-            kind=_KINDS.get(parameter.kind, parameter.kind),
+            kind="secret" if is_secret(parameter.name) else _KINDS.get(parameter.kind, parameter.kind),
             required=parameter.required,
             default=free_id(self._config, parameter.default) if parameter.name == "id" else parameter.default,
             choices=self._choices(parameter.kind),

@@ -13,7 +13,8 @@ from typing import Any
 
 from hashell import api
 from hashell.authoring.cluster_agents import ClusterAgents
-from hashell.authoring.declarative_config.text_editing import build_editable_copy, compute_revision, render_editable
+from hashell.authoring.declarative_config.revisions import Revision
+from hashell.authoring.declarative_config.text_editing import build_editable_copy, render_editable
 from hashell.authoring.forms.catalogue import CatalogueEntry, list_catalogue
 from hashell.authoring.forms.constraints.sentence import MORE, Sentence, load_sentence, new_sentence
 from hashell.authoring.forms.factory import WIZARD, form_of, new_form
@@ -26,7 +27,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.fields import AFTER, NEEDS, PREFERS, WITH
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.edit.statements import Mode, apply_statements
-from hashell.grammar.syntax_tree import PROPERTY_LIKE
+from hashell.grammar.syntax_tree import PROPERTY_LIKE, iter_own_elements
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -81,12 +82,12 @@ class Draft:
         """
         for edit in edits:
             form = self._open(edit)
-            if edit.revision != compute_revision(self._render_stored(form)):
+            if not self._compute_revision(form).matches(edit.revision):
                 message = f"{form.title} was changed elsewhere after its form was opened"
                 remedy = "open its entry in the draft to compare; your input is kept"
                 raise with_exit_code(failed(message, remedy, reason="concurrent-change"), ExitCode.OLD)
             self._apply(form, edit)
-        return self._config.show(reveal=True) + "\n", compute_revision(render_editable(self._live))
+        return self._config.show(reveal=True) + "\n", str(Revision.of(render_editable(self._live), self._live.root))
 
     def describe_form(self, edits: Sequence[FormEdit]) -> dict[str, Any]:
         """Return the JSON form of the last edit, as it looks after the others, with the errors in its values."""
@@ -94,13 +95,14 @@ class Draft:
         for each in earlier:
             self._apply(self._open(each), each)
         form = self._open(edit)
-        stored = self._render_stored(form)
+        revision = self._compute_revision(form)
         described: dict[str, Any] = {
             "title": form.title,
             "subject": form.subject,
             "about": form.about,
-            "stored": stored,
-            "revision": compute_revision(stored),
+            "stored": self._render_stored(form),
+            # The browser takes any other revision than its own for a conflict.
+            "revision": edit.revision if revision.matches(edit.revision) else str(revision),
             "is_sentence": isinstance(form, Sentence),
             "sections": _describe_sections(form),
             "errors": (),
@@ -110,6 +112,11 @@ class Draft:
         except HashellError as error:
             described["errors"] = api.messages_of(error)
         return described
+
+    def _compute_revision(self, form: Form) -> Revision:
+        element = self._live.find(form.subject) if form.subject else None
+        own = () if element is None else iter_own_elements(element)
+        return Revision.of(self._render_stored(form), self._live.root, own)
 
     def _render_stored(self, form: Form) -> str:
         """Return the statement of a form's object as the cluster has it, or "" for a new object."""

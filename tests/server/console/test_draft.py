@@ -57,6 +57,24 @@ def test_later_edits_build_on_a_wizard_and_all_make_one_change(cluster):
     assert "hunter2" in cluster.read_configuration().show(reveal=True)
 
 
+def test_only_a_change_of_the_edited_password_is_a_conflict(cluster):
+    first, second = (stage(cluster, [], {"passwd": value}, subject="mail") for value in ("first", "second"))
+    apply(cluster, stage(cluster, [], {"passwd": "unrelated"}, subject="queue"))
+    assert describe(cluster, *first)["revision"] == first[0].revision
+    apply(cluster, first)
+    assert describe(cluster, *second)["revision"] != second[0].revision
+    with pytest.raises(api.HashellError) as raised:
+        apply(cluster, second)
+    assert raised.value.exit_code == ExitCode.OLD and "first" in cluster.read_configuration().show(reveal=True)
+
+
+@pytest.mark.parametrize("wizard", ["fencing-ipmi", "fencing-redfish"])
+def test_password_field_of_a_wizard_is_masked(cluster, wizard):
+    form = describe(cluster, FormEdit((), kind=f"wizard:{wizard}"))
+    fields = [field for section in form["sections"] for field in section["fields"]]
+    assert [field["key"] for field in fields if field["kind"] == "secret"] == ["password"]
+
+
 def test_only_a_change_of_the_edited_object_is_a_conflict(cluster):
     edits = stage(cluster, [], {"points": "5"}, subject="home")
     apply(cluster, stage(cluster, [], {"batch-limit": "9"}, kind="property"))

@@ -45,7 +45,8 @@ export class EditorPage {
   draw() {
     const { data, error } = this.latest;
     if (data && !this.#isEdited) this.#load(data);
-    const hasConflict = this.#isEdited && data.revision !== this.#base.revision;
+    // Only the server can tell whether a secret has changed, which it does when the edits are reviewed.
+    const hasConflict = this.#isEdited && data.text !== this.#base.stored;
     const warning = error ? `Cannot read the configuration: ${error}` : hasConflict && CONFLICT;
     this.#field.readOnly = !this.app.mayWrite || !this.#base;
     byId("editor-buttons").hidden = !this.app.mayWrite;
@@ -75,7 +76,7 @@ export class EditorPage {
       field.value = text;
       field.setSelectionRange(selectionStart, selectionEnd);
     }
-    this.#base = { text: field.value, revision };
+    this.#base = { text: field.value, stored: text, revision };
   }
 
   #review() {

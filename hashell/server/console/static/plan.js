@@ -234,8 +234,9 @@ function changeList(changes) {
 }
 
 /** Describe a change as removed and added lines, between the lines that both versions begin and end with. */
-function diffLines({ id, kind, action, before, after }) {
-  if (before === after) return h("span", {}, `~ ${action} ${kind} ${id}`);
+function diffLines({ id, kind, action, before, after, secrets }) {
+  const masked = secrets.map((name) => h("ins", {}, `~ ${id}: the secret ${name} gets a new value`));
+  if (before === after) return masked.length ? masked : h("span", {}, `~ ${action} ${kind} ${id}`);
   const [removed, added] = [before, after].map((text) => text.split("\n").filter(Boolean));
   const [head, tail] = [[], []];
   while (removed.length && removed[0] === added[0]) {
@@ -247,5 +248,5 @@ function diffLines({ id, kind, action, before, after }) {
     added.pop();
   }
   const mark = (tag, sign, lines) => lines.map((line) => h(tag, {}, `${sign} ${line}`));
-  return [mark("span", " ", head), mark("del", "−", removed), mark("ins", "+", added), mark("span", " ", tail)];
+  return [mark("span", " ", head), mark("del", "−", removed), mark("ins", "+", added), mark("span", " ", tail), masked];
 }

@@ -43,7 +43,7 @@ from hashell.deploy.corosync.token_timeout import can_have_lease, find_cloud
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import find_local_address, is_reachable
 from hashell.deploy.host_setup.latency import choose_token_timeout, measure_latency
-from hashell.deploy.host_setup.system import enable_running, prepare
+from hashell.deploy.host_setup.system import enable_running, prepare, run_accepting
 from hashell.deploy.join_records import plan_first_term, plan_unlisting, require_current_records
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.node_control import is_cluster_running
@@ -62,6 +62,7 @@ from hashell.lightclass import dataclass, field, replace
 from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.text.decoding import encode_text
@@ -496,7 +497,7 @@ def _undo_peer_update(joining: JoinTarget) -> None:
         conf_updates.reload(joining.contact)
     finally:
         if not joining.was_in:
-            joining.contact.run(f"hashell -F node delete {shlex.quote(local_hostname())}")
+            run_accepting(joining.contact, f"hashell -F node delete {shlex.quote(local_hostname())}", Hazard.NO_QUORUM)
 
 
 def _start(running: LocalCluster, joining: JoinTarget, progress: ProgressCallback) -> ExitCode:

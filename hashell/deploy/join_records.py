@@ -14,10 +14,12 @@ from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, last_line
+from hashell.deploy.host_setup.system import run_accepting
 from hashell.deploy.progress_events import ProgressCallback
 from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_plan import Step
 from hashell.model.cib.version import CibVersion
+from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.replica_list import PREFIX, SET_ID, SET_PATH, format_nodes, read_lists, split_nodes
 from hashell.model.start_alone import list_replicated
@@ -75,7 +77,8 @@ def plan_unlisting(contact: Host, cib: etree._Element, node: str) -> list[Step]:
         for resource, value in shorten_lists(fetch_cib(contact)).items():
             # -F, because an unrelated error in the configuration must not keep the node listed.
             command = ["hashell", "-F", "configure", "set", f"{SET_ID}.{PREFIX}{resource}", value]
-            if (result := contact.run(shlex.join(command))).returncode:
+            result = run_accepting(contact, shlex.join(command), Hazard.OUTDATED_REPLICA, Hazard.NO_QUORUM)
+            if result.returncode:
                 message = f"cannot remove {node} from the current replicas of {resource}: {last_line(result.stderr)}"
                 raise failed(message, f"check on {contact.name}: status", reason="program-failed")
             if not split_nodes(value):

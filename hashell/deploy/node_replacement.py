@@ -14,6 +14,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.host import last_line, local_hostname
 from hashell.deploy import cluster_join
 from hashell.deploy.cluster_join import JoinTarget
+from hashell.deploy.host_setup.system import run_accepting
 from hashell.deploy.inventory import Inventory, Kind
 from hashell.deploy.node_control import is_cluster_running
 from hashell.deploy.peer_cib import fetch_peer_cib
@@ -22,6 +23,7 @@ from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_options import Options
 from hashell.lightclass import replace
 from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, read_proofs
+from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 
@@ -65,7 +67,8 @@ def forget_fencing_proof(progress: ProgressCallback, target: JoinTarget) -> None
         return
     own = shlex.join(["hashell", "node", "attribute", name, "delete", PROOF_ATTRIBUTE])
     other = shlex.join(["crm_attribute", "--node", name, "--name", PROOF_ATTRIBUTE, "--delete"])
-    result = target.contact.run(f"if command -v hashell >/dev/null; then {own}; else {other}; fi")
+    has_hashell = target.contact.run("command -v hashell").returncode == 0
+    result = run_accepting(target.contact, own if has_hashell else other, Hazard.NO_QUORUM)
     if result.returncode:
         warn(
             progress,

@@ -59,9 +59,9 @@ class Site:
         return printed
 
     def load(self, name: str) -> None:
-        # Sites differ in their fencing devices, so the examples leave them to the reader.
-        self.hashell("-F", "configure", "primitive", "fencing", "stonith:fence_embedded")
         self.hashell("-F", "configure", "load", "update", str(EXAMPLES / f"{name}.crm"))
+        # The examples leave the fence devices to the reader, and the simulation would start nothing without one.
+        self.hashell("-F", "--accept-risk=unfenced-data", "configure", "property", "stonith-enabled=false")
 
     def go_on(self, *events: str) -> dict[str, str]:
         """Simulate the transition and return the node of each resource, or '' if it is stopped."""

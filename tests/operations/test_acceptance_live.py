@@ -88,6 +88,8 @@ def test_list_of_current_replicas_cannot_be_overridden(site: Site) -> None:
     text = "clone dbs db meta promotable=true track-replicas=false"
     assert_request_is_refused(site, "/v1", {"text": text}, "outdated-replica")
     site.shell("-w", "node", "online", "node2")
+    wait_until(lambda: "node2" in site.shell("configure", "show", "hashell-replicas"))
+    assert_script_is_refused(site, "node status-attr node2 set master-db 5000", "outdated-replica")
     site.shell("-F", "-w", "--accept-risk=outdated-replica", "configure", "delete", "dbs", "db")
 
 

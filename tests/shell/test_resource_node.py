@@ -199,7 +199,7 @@ def test_start_names_the_container_that_is_stopped(hashell: Hashell) -> None:
 
 @pytest.mark.usefixtures("cloned_group")
 def test_promoting_one_member_of_a_promotable_group_is_refused(hashell: Hashell) -> None:
-    hashell("resource", "meta", "k", "set", "promotable", "true")
+    hashell("--accept-risk=unfenced-data", "resource", "meta", "k", "set", "promotable", "true")
     assert "all of k is promoted together" in hashell("resource", "promote", "m2").err
     assert "target-role" not in hashell("configure", "show").out
     assert hashell("resource", "promote", "g").code == 0
@@ -324,6 +324,7 @@ def test_validate_all_reports_the_agents_verdict(hashell: Hashell, tmp_path: Pat
 
 def test_untrace_restores_the_original_configuration(hashell: Hashell, cib_file: Path) -> None:
     hashell(
+        "--accept-risk=unfenced-data",
         "configure",
         stdin="primitive t Dummy op monitor interval=10s timeout=20s\nprimitive u ocf:pacemaker:Stateful\nclone k u\n",
     )

@@ -84,7 +84,7 @@ class Recorder:
         self.commands: list[str] = []
         self.refuse = False
 
-    async def carry_out(self, action: Action, tell: ProgressCallback) -> bool:
+    async def carry_out(self, action: Action, tell: ProgressCallback, accepted=()) -> bool:
         if self.refuse:
             raise HashellError(Refused(what=action.verb, reason="the cluster says no"))
         self.actions.append(action)
@@ -102,13 +102,13 @@ class Recorder:
     def undone(self, cib: etree._Element) -> list[float]:
         return []
 
-    async def roll_back(self, change: Change, tell: ProgressCallback) -> None:
+    async def roll_back(self, change: Change, tell: ProgressCallback, accepted=()) -> None:
         if self.refuse:
             raise HashellError(Refused(what=change.command, reason="the cluster says no"))
         self.changes.remove(change)
         self.taken_back.append(change.command)
 
-    async def run(self, command: str, tell: ProgressCallback | None) -> str:
+    async def run(self, command: str, tell: ProgressCallback | None, accepted=()) -> str:
         self.commands.append(command)
         return ""
 

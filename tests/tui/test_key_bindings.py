@@ -322,7 +322,7 @@ async def test_who_leaves_during_a_move_is_told_what_becomes_of_it(monkeypatch: 
     stage = Stage()
     began, ending, done = asyncio.Event(), asyncio.Event(), asyncio.Event()
 
-    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback, accepted=()) -> bool:
         try:
             began.set()
             return await asyncio.Event().wait()

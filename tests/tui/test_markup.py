@@ -28,7 +28,7 @@ WIDGETS = ("Static", "Label", "OptionList", "SelectionList", "Link")
 async def test_what_an_agent_says_is_shown_as_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage()
 
-    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback, accepted=()) -> bool:
         raise failed(SAID)
 
     monkeypatch.setattr(stage.operator, "carry_out", carry_out)

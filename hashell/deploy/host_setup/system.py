@@ -15,6 +15,8 @@ from hashell.client.host import Host, last_line
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 
 UNIT = "hashelld.service"
 _HERE = Path(__file__).parent
@@ -68,6 +70,17 @@ def run_hashell_on(host: Host, words: str, seconds: float = NODE_SECONDS) -> sub
             f"install it there, so that this works: {host.login.format_command('hashell --version')}",
             reason="not-installed",
         )
+    return result
+
+
+def run_accepting(host: Host, command: str, *hazards: Hazard) -> subprocess.CompletedProcess[bytes]:
+    """Run a hashell command line that is a step of a procedure, whose risks the procedure has judged.
+
+    The option is added only after a refusal, because the host's release may not have it.
+    """
+    result = host.run(command)
+    if result.returncode == ExitCode.REFUSED:
+        return host.run(f"{command} --accept-risk={','.join(hazards)}")
     return result
 
 

@@ -40,7 +40,8 @@ def build(hashell, cib_file: Path):
         assert hashell("-F", "configure", "primitive", "power", "stonith:fence_dummy").code == 0
         assert hashell("-F", "configure", "property", "stonith-enabled=true").code == 0
         for number, score in enumerate(scores.split(), 1):
-            assert hashell("node", "attribute", f"node{number}", "set", "master-db-server", score).code == 0
+            words = ("node", "attribute", f"node{number}", "set", "master-db-server", score)
+            assert hashell("--accept-risk=outdated-replica", *words).code == 0
         let_run(cib_file, **{"db-server": "", "db-ip": ""})
         cib = etree.parse(cib_file).getroot()
         cib.find("configuration/crm_config").extend(build_list("db-server", listed))

@@ -138,7 +138,7 @@ async def test_taking_back_a_draft_says_what_comes_back() -> None:
 async def test_done_is_said_when_it_is_done_and_progress_until_then(monkeypatch: pytest.MonkeyPatch) -> None:
     stage, steps = Stage(), []
 
-    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback, accepted=()) -> bool:
         tell("stop of db on node2")
         steps.append(header(app))
         if len(steps) > 1:
@@ -210,7 +210,7 @@ async def test_who_may_only_look_runs_nothing_else(command: str) -> None:
 async def test_what_a_command_says_has_no_passwords(monkeypatch: pytest.MonkeyPatch, read_only: bool) -> None:
     stage = Stage()
 
-    async def run(command: str, tell: ProgressCallback | None) -> str:
+    async def run(command: str, tell: ProgressCallback | None, accepted=()) -> str:
         return '<nvpair name="password" value="sesame"/>'
 
     monkeypatch.setattr(stage.operator, "run", run)
@@ -335,3 +335,29 @@ def test_who_ends_maintenance_hears_what_becomes_of_what_was_stopped_by_hand() -
     for called, word in ((KEYS, "unless you use r first"), (PROMPT_COMMANDS, "unless you use refresh first")):
         question, effect = prompt_for(action, called)
         assert question == "End maintenance mode for node3?" and "count as failed" in effect and word in effect
+
+
+MAINTENANCE_WITHOUT_FENCING = """<cluster_property_set id="risky">
+<nvpair id="risky-maintenance" name="maintenance-mode" value="true"/>
+<nvpair id="risky-fencing" name="stonith-enabled" value="false"/></cluster_property_set>"""
+
+
+async def test_confirmation_accepts_the_risk_that_the_question_names() -> None:
+    cib, accepted_risks = cluster(), []
+    cib.find("configuration/crm_config").append(etree.fromstring(MAINTENANCE_WITHOUT_FENCING))
+    for pair in cib.xpath("//cluster_property_set[@id!='risky']/nvpair[@name='stonith-enabled']"):
+        pair.getparent().remove(pair)
+    for state in cib.xpath("status/node_state[@uname='node1']"):
+        state.attrib.update({"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down"})
+    stage = Stage(cib)
+
+    async def carry_out(action: Action, tell: ProgressCallback, accepted=()) -> bool:
+        accepted_risks.extend(accepted)
+        return False
+
+    stage.operator.carry_out = carry_out
+    async with stage.open() as (app, pilot):
+        app.ask(Action("maintenance-off", ""))
+        await until(pilot, lambda: "double-start" in said(app))
+        await press(pilot, "y")
+        await until(pilot, lambda: accepted_risks == ["double-start"])

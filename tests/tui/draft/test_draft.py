@@ -15,6 +15,7 @@ from hashell.client.sources import FileSource
 from hashell.client.undo.change import revert_changes
 from hashell.client.undo.history_file import Record
 from hashell.model.diagnostics import HashellError
+from hashell.model.hazards import Hazard
 from hashell.model.secrets import HIDDEN, redact_command
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.store import DraftStore
@@ -209,7 +210,7 @@ def test_losing_the_last_fence_device_is_reported_only_for_that_change(path: Pat
     draft.put("property stonith-enabled=false")
     draft.delete("power", force=True)
     assert any("power is the last fencing device" in one.diagnostic.text() for one in draft.findings())
-    draft.commit(force=True)
+    draft.commit(force=True, accepted=[Hazard.UNFENCED_DATA])
     draft.put(NEW)
     assert not any("fencing" in one.diagnostic.text() for one in draft.findings()), "it is told to who changes it"
 

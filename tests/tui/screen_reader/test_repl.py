@@ -167,7 +167,7 @@ async def test_who_waits_for_a_change_is_answered_and_may_change_more(monkeypatc
     stage, finished = Stage(), asyncio.Event()
     at_once = stage.operator.carry_out
 
-    async def carry_out(action: Action, tell: ProgressCallback) -> bool:
+    async def carry_out(action: Action, tell: ProgressCallback, accepted=()) -> bool:
         if action.verb == "fence":
             await finished.wait()
         return await at_once(action, tell)
@@ -254,7 +254,7 @@ async def test_who_may_only_look_asks_the_shell_for_what_it_tells() -> None:
 async def test_what_a_command_says_has_no_passwords(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage()
 
-    async def run(command: str, tell: ProgressCallback | None) -> str:
+    async def run(command: str, tell: ProgressCallback | None, accepted=()) -> str:
         return f"{command}: test_passwd=sesame"
 
     monkeypatch.setattr(stage.operator, "run", run)

@@ -108,6 +108,20 @@ def test_node_is_put_in_standby_and_brought_back_online(site, console):
     site.wait_until_idle()
 
 
+def test_a_risk_must_be_checked_before_its_plan_is_applied(site, console):
+    console.go_to("Configuration")
+    expect(console.editor).to_be_editable()
+    console.editor.fill(f"{console.editor.input_value()}\nrsc_defaults risky: requires=quorum")
+    console.button("Review changes…").click()
+    box = console.plan.get_by_label("Accept the risk unfenced-data")
+    expect(box).not_to_be_checked()
+    expect(console.plan.get_by_role("button").last).to_be_disabled()
+    box.check()
+    console.confirm()
+    assert "requires=quorum" in site.shell("configure", "show")
+    site.shell("-w", "configure", "delete", "risky")
+
+
 def test_an_edit_whose_resource_fails_shows_the_agents_text_as_text(site, console):
     page = console.page
     console.go_to("Configuration")

@@ -8,6 +8,7 @@ import sys
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import LOCAL_NAMES, agent_meta, attribute_target
 from hashell.agenttools.options import Options
+from hashell.agenttools.value_guard import guard_pair
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import CIB_VARIABLES
@@ -102,6 +103,8 @@ async def set_from_stdin(settings: NodeSettings, words: list[str]) -> int:
 
 async def _update(client: AttrdClient, name: str, given: argparse.Namespace) -> None:
     value = None if given.delete else given.update if given.update is not None else given.update_both
+    if value is not None and given.name and not given.private:
+        _, value = guard_pair("status", "utilization" if given.utilization else "instance_attributes", name, value)
     await client.update(
         name,
         value,

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import contextlib
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, open_cib, query_all
+from hashell.agenttools.cib_access import open_cib
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.output import Output
@@ -16,7 +15,6 @@ from hashell.agenttools.xml_io import read_xml
 from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.exit_codes import ExitCode
-from hashell.model.options.cluster import is_renamed
 from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
@@ -112,8 +110,6 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Outpu
 
                 await validate_request(cib, op, section, data, options)
             output = await cib.call(op, section=section, data=data, options=options)
-            if data is not None and any(is_renamed(pair.get("name", "")) for pair in data.iter("nvpair")):
-                await _warn_of_option_names(cib, out)
     except CibError as error:
         if error.rc == Rc.SCHEMA_UNCHANGED:
             out.print("Upgrade unnecessary: Schema is already the latest available")
@@ -129,15 +125,6 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Outpu
         out.print(*(match.get("id", "") for match in output.iter("xpath-query-path")))
     else:
         out.add_document("output", pretty(output))
-
-
-async def _warn_of_option_names(cib: CibAccess, out: Output) -> None:
-    """Print a warning if the two names of a cluster option disagree, since XML is stored exactly as it is given."""
-    from hashell.grammar.checks.renamed_options import check_option_names
-
-    with contextlib.suppress(CibError):  # the change has succeeded, even if ACLs forbid this query
-        for warning in check_option_names(await query_all(cib)):
-            out.warn(f"cibadmin: {warning}")
 
 
 def _print_digest(data: etree._Element | None, out: Output, *, versioned: bool) -> None:

@@ -17,6 +17,7 @@ from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, q
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
 from hashell.agenttools.replica_status import is_replica_status, write_committed
+from hashell.agenttools.value_guard import guard_pair
 from hashell.model.cib.document import CallOption, Rc, expand_score
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import ignores_newer_names, is_renamed, list_names
@@ -154,6 +155,9 @@ def _apply_defaults(given: argparse.Namespace) -> None:
 
 async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
     """Query, set or delete the requested attribute. Return the (name, value) pairs that a query finds."""
+    if given.command == "update" and given.name:
+        tag = _select_set_tag(given.type, given.utilization)
+        given.name, given.operand = guard_pair(given.type, tag, given.name, given.operand)
     live = not is_file_selected()
     by_name_only = given.name and not (given.id or given.set_name)
     if live and given.type == "status" and (given.command != "query" or by_name_only):
@@ -230,7 +234,10 @@ async def _use_cib(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> V
         for pair in pairs:
             await _delete(cib, scope, pair, quiet=given.quiet or given.output_as != "text")
         return []
-    updates = [etree.Element("nvpair", id=pair.get("id", ""), value=given.operand) for pair in pairs]
+    updates = []
+    for pair, name in zip(pairs, names, strict=False):
+        value = given.operand if given.name else guard_pair(scope.section, scope.set_tag, name, given.operand)[1]
+        updates.append(etree.Element("nvpair", id=pair.get("id", ""), value=value))
     if given.name and not pairs:
         updates = [scope.build_addition(given.name, given.operand, given.id)]
     for update in updates:
@@ -267,7 +274,8 @@ async def _update_renamed_options(
     for pair in pairs:
         if pair.get("id") not in stored:
             raise ToolError(f"{pair.get('name')} was deleted meanwhile; repeat the command", ExitCode.NOSUCH)
-        nvpairs.update_pair(edited, stored[pair.get("id")], expand_score("value", pair.get("value"), given.operand))
+        _, value = guard_pair(scope.section, scope.set_tag, pair.get("name", ""), given.operand)
+        nvpairs.update_pair(edited, stored[pair.get("id")], expand_score("value", pair.get("value"), value))
     if not pairs:
         set_id = scope.set_id or scope.default_set_id()
         block = next((each for each in section if each.get("id") == set_id), None)
@@ -319,9 +327,7 @@ class Scope(NamedTuple):
 
     @property
     def set_tag(self) -> str:
-        if self.node:
-            return "utilization" if self.utilization else "instance_attributes"
-        return "cluster_property_set" if self.section == "crm_config" else "meta_attributes"
+        return _select_set_tag(self.section, self.utilization)
 
     def build_xpath(self, name: str | None, pair_id: str | None) -> str:
         """Return the XPath that finds an attribute's nvpairs in the selected CIB section, node and attribute set.
@@ -355,6 +361,12 @@ class Scope(NamedTuple):
         if self.node:
             return f"{self.section}-{self.node.id}{'-utilization' if self.utilization else ''}"
         return "cib-bootstrap-options" if self.section == "crm_config" else f"{self.section}-options"
+
+
+def _select_set_tag(section: str, utilization: bool) -> str:
+    if section in NODE_SECTIONS:
+        return "utilization" if utilization else "instance_attributes"
+    return "cluster_property_set" if section == "crm_config" else "meta_attributes"
 
 
 def _predicate(attribute: str, value: str | None) -> str:

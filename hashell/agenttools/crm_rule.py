@@ -37,11 +37,9 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     with Output("crm_rule", words, given) as out:
         if not given.check or not given.rule:
             raise ToolError("--check and --rule ID are required")
-        now = host_now() if given.date is None else parse_date(given.date, host_now())
+        now = host_now() if given.date is None else misreadings.exact_date(given.date, host_now())
         if now is None:
             raise ToolError(f"--date '{given.date}' is not a time such as '2030-01-31 14:30'", ExitCode.DATAERR)
-        if given.date is not None and (misread := misreadings.check_date(given.date)):
-            out.warn(f"warning: {misread.describe('--date', given.date)}; {misread.hint}")
         if given.xml_text is None:
             cib = await read_cib(settings, "crm_rule")
         else:

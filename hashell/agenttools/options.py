@@ -139,12 +139,12 @@ def assignment(text: str) -> tuple[str, str]:
 
 def duration(text: str) -> float:
     """Convert an option value such as `5`, `5s` or `100ms` to seconds."""
-    value = milliseconds(text)
+    if not text.isdigit():
+        from hashell.model.values.misreadings import exact_milliseconds  # slow to import, and agents pass plain numbers
+
+        value = exact_milliseconds(text)
+    else:
+        value = milliseconds(text)
     if value is None:
         raise argparse.ArgumentTypeError(f"'{text}' is not a duration such as 5s or 100ms")
-    if not text.isdigit():
-        from hashell.model.values.misreadings import check_timeout  # slow to import, and agents pass plain numbers
-
-        if misread := check_timeout(text):
-            print(f"warning: {misread.describe('the duration', text)}; {misread.hint}", file=sys.stderr)
     return value / 1000

@@ -13,6 +13,7 @@ from lxml import etree
 
 from hashell.agenttools.cib_access import CibAccess, query_all
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.value_guard import guard_request
 from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
 from hashell.model.exit_codes import ExitCode
@@ -25,17 +26,27 @@ from hashell.stack.wire.cib.client import CibError
 async def validate_request(
     cib: CibAccess, op: str, section: str | None, data: etree._Element | None, options: int = 0
 ) -> None:
-    """Raise ToolError if a request would violate the CIB's schema, or warn if the violation is a tolerated one."""
+    """Raise ToolError if a request would violate the CIB's schema, or warn if the violation is a tolerated one.
+
+    Values that the cluster would misread are rewritten in `data`, or refused too.
+    """
     try:
         current = await query_all(cib)
     except CibError as error:
         if error.rc == Rc.EACCES:  # an ACL may allow creating an element although nothing is readable yet
             return
         raise
-    request = CibRequest(op=op, section=section, data=copy.deepcopy(data), options=CallOption(options))
-    outcome = perform(current, request, RequestContext(now_text=""))
-    # The CIB manager must judge a request that fails here, because ACLs may have hidden parts of this copy.
-    if outcome.rc == Rc.OK and (violations := check_change(current, outcome.document)):
+
+    def execute() -> etree._Element | None:
+        request = CibRequest(op=op, section=section, data=copy.deepcopy(data), options=CallOption(options))
+        outcome = perform(current, request, RequestContext(now_text=""))
+        return outcome.document if outcome.rc == Rc.OK else None
+
+    result = execute()
+    if result is None:  # the CIB manager must judge the request, because ACLs may have hidden parts of this copy
+        return
+    result = guard_request(current, result, data, execute)
+    if violations := check_change(current, result):
         raise ToolError("\n  ".join([f"Call failed: {rc_text(Rc.SCHEMA_VALIDATION)}", *violations]), ExitCode.CONFIG)
 
 

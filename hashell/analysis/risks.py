@@ -17,6 +17,7 @@ from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.checks.objects import check, check_redacted_values
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.exact_values import list_misread_values
 from hashell.health import cib_checks, fencing, node_loss
 from hashell.health.context import Context, Scope
 from hashell.health.results import CIB, Check, State, conclude
@@ -86,6 +87,7 @@ def _check_configuration(context: Context) -> list[Check]:
     config = Configuration(context.cib, _AssumedAgents())
     masks = [each for element in config.objects() for each in check_redacted_values(config, element)]
     errors = [each for each in check(config, config.objects()) if each.severity is Severity.ERROR and each not in masks]
+    errors += list_misread_values(context.cib)
     # The cluster's own release accepts what is deprecated, and may know nothing newer.
     found = (
         Check("configuration", State.NOTE if "deprecated" in each.text() else State.PROBLEM, each.text())

@@ -34,7 +34,7 @@ class Validation:
     agents: ClusterAgents
     history: Sequence[etree._Element]  #: earlier working copies, the oldest first
     loaded: Collection[str]  #: ids loaded from a file, which may name nodes that have not joined yet
-    is_strict: bool = False  #: a new value that no agent can use is an error
+    is_restoring: bool = False  #: `config` has been in use before, so its values count as stored
 
     def run(self, everything: bool) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Return (errors that nothing overrides, other problems), for the changed objects or for `everything`."""
@@ -46,6 +46,7 @@ class Validation:
         from hashell.grammar.selectors import find_changed_objects
 
         masks = self.find_new_masks()
+        misread, stored = self.find_misread_values(everything)
         elements = self.config.objects() if everything else find_changed_objects(self.config, self.original)
         found = self._downgrade_existing_errors(check(self.config, elements))
         if not everything:
@@ -62,7 +63,16 @@ class Validation:
         errors, warnings = find_schema_errors(self.config)
         known = find_schema_errors(self.original)[1] if warnings and not everything else []
         found += [warning for warning in warnings if warning not in known]
-        return [*errors, *masks], [each for each in found if each not in masks]
+        return [*errors, *misread, *masks], [*stored, *(each for each in found if each not in masks)]
+
+    def find_misread_values(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
+        """Return errors for the misread settings that the changes introduce, and warnings for stored ones."""
+        from hashell.grammar.exact_values import MisreadValue, judge_values, list_misread_values
+
+        found = [] if self.is_restoring else judge_values(self.original.root, self.config.root)
+        new = {each.text() for each in found if isinstance(each, MisreadValue)}
+        stored = list_misread_values(self.config.root) if everything or self.is_restoring else found
+        return [each for each in found if isinstance(each, MisreadValue)], [e for e in stored if e.text() not in new]
 
     def _list_hazards(self) -> list[Diagnostic]:
         """Return all hazards of the working copy. Those that the cluster already has are never errors."""
@@ -154,10 +164,10 @@ class Validation:
         return True
 
     def _reject_impossible_values(self, found: list[Diagnostic]) -> list[Diagnostic]:
-        """Return the diagnostics with each new warning about an impossible value as an error, in strict mode."""
+        """Return the diagnostics with each new warning about an impossible value as an error."""
         from hashell.grammar.checks.objects import find_impossible_values
 
-        if not self.is_strict or not any(isinstance(f, ImpossibleValue) for f in found):
+        if not any(isinstance(f, ImpossibleValue) for f in found):
             return found
         old = [f for element in self.original.objects() for f in find_impossible_values(self.original, element)]
         return [f.as_error() if isinstance(f, ImpossibleValue) and f not in old else f for f in found]

@@ -62,7 +62,6 @@ class WorkspaceOptions:
     relaxed: bool = False  #: semantic errors are warnings
     forced: bool = False  # semantic errors do not block a commit
     at_once: bool = False  # report an object's errors when it is changed, and on commit only those that block it
-    strict: bool = False  #: a new value that no agent can use is an error instead of a warning
 
 
 @dataclass(frozen=True)
@@ -103,13 +102,14 @@ class Workspace:
         self._read_by: Cluster | None = None  # the connection that read the CIB; None if the cluster is stopped
         # A container that a script defined and that was rejected. Without it, the configuration would be incomplete.
         self.incomplete = ""
+        self.is_restoring = False  #: the changes bring back an earlier configuration, whose values stay as they were
         self.reload()
 
     def reload(self) -> None:
         """Read the CIB again; changes are lost. Raises HashellError."""
         cib = self._connection.read_cib()
         self._base, self._read_by = cib, self._connection.opened
-        self.incomplete = ""
+        self.incomplete, self.is_restoring = "", False
         self.loaded.clear()
         self.overrides.clear()
         self._earlier.clear()
@@ -244,8 +244,12 @@ class Workspace:
         Yield the CIB as it was before the edits. When the block ends, the user is shown any notes about side effects of
         the edits. They leave the data records as they are, unless the user has made each edit (`is_explicit`).
         """
+        from hashell.grammar.exact_values import rewrite_values
+
         with self.config.attempt() as before:
             yield before
+            if not self.is_restoring:
+                rewrite_values(before, self.config)
         if is_explicit:
             self.overrides |= list_changed_keys(before, self.config.root)
         else:
@@ -275,6 +279,7 @@ class Workspace:
     def _warn(self, before: Element, notes: list[Diagnostic]) -> None:
         """Warn about errors in the objects that were just changed, unless the change's own `notes` state them."""
         from hashell.grammar.checks.objects import check
+        from hashell.grammar.exact_values import MisreadValue, judge_values
         from hashell.grammar.selectors import find_changed_objects
 
         if self._is_restricted_by_acls():
@@ -284,6 +289,7 @@ class Workspace:
         elements = find_changed_objects(self.config, Configuration(before, self.agents, self.parser))
         names = [object_id(element) for element in elements]
         found = [f for f in check(self.config, elements) if isinstance(f, CheckError) and f.owner in names]
+        found += [f for f in judge_values(before, self.config.root) if isinstance(f, MisreadValue)]
         noted = {note.text() for note in notes}
         new = [f for f in found if f not in self._said and f.text() not in noted]
         self._said = [f for f in self._said if f.owner not in names] + found
@@ -356,14 +362,16 @@ class Workspace:
     def faults(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Validate the working copy of the CIB, and return (errors that nothing overrides, other problems).
 
-        The former are schema errors and masked secrets. By default, the semantic checks cover only changed objects.
-        Only the masks are checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
+        The former are schema errors, misread values and masked secrets. By default, the semantic checks cover only
+        changed objects. If ACLs hide part of the CIB, only values are checked, because the missing parts would cause
+        false errors.
         """
         history = [step.root for step in self._earlier]
-        validation = Validation(self.original, self.config, self.agents, history, self.loaded, self._choices.strict)
+        validation = Validation(self.original, self.config, self.agents, history, self.loaded, self.is_restoring)
         if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
-            return validation.find_new_masks(), []
+            misread, stored = validation.find_misread_values(everything)
+            return [*misread, *validation.find_new_masks()], stored
         return validation.run(everything)
 
     # -- commit --------------------------------------------------------------------------------------------

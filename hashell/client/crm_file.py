@@ -9,6 +9,7 @@ from hashell.client.cib_file import CibFile
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib
 from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
+from hashell.grammar.exact_values import rewrite_values
 from hashell.model.cib.limits import COUNTER_LIMIT
 from hashell.model.diagnostics import HashellError
 from hashell.model.schema import schema_names
@@ -39,6 +40,7 @@ class CrmFile(CibFile):
         etree.SubElement(cib, "status")
         config = Configuration(cib)
         apply_statements(config, config.parser.parse_text(text, str(self.path)).check(), Mode.UPDATE)
+        rewrite_values(cib, config)
         return config.root
 
     def _write(self, root: etree._Element) -> None:

@@ -27,7 +27,7 @@ _WITH_TAG = frozenset({"instance_attributes", "meta_attributes", "utilization", 
 _KEYS: dict[str, tuple[str, ...]] = {
     "nvpair": ("name",),
     "op": ("name", "interval"),
-    "rule": ("score", "score-attribute", "role"),
+    "rule": ("score", "score-attribute"),
     "expression": ("attribute", "operation", "value"),
     "fencing-level": ("target", "devices"),
     "recipient": ("value",),

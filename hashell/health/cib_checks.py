@@ -9,6 +9,7 @@ from hashell.authoring.hazard_checks import find_hazards
 from hashell.authoring.workspace import Workspace
 from hashell.grammar.checks.timeouts import ShortTimeouts
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.exact_values import StoredMisreading
 from hashell.health.context import Context
 from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace
@@ -55,14 +56,20 @@ class _NoDialogue:
 def check_configuration(context: Context) -> Iterator[Check]:
     """Validate the committed configuration as `verify` does."""
     refused, found = Workspace(context.connection, _NoDialogue()).findings(everything=True)
+    misread = [each for each in found if isinstance(each, StoredMisreading)]
     if count := sum(each.severity is Severity.ERROR for each in (*refused, *found)):
         message = f"the configuration has {count} error{'s' * (count != 1)}"
         yield Check("configuration", State.PROBLEM, message, "`verify` shows the details", separator=": ")
-    else:
+    elif not misread:
         yield Check("configuration", State.OK, "the configuration is valid", examined=CIB)
+    yield from (Check("configuration", State.PROBLEM, each.text(), each.remedy()) for each in misread)
     # A warning that was overlooked at the commit often explains a problem below.
     hazards = {each.text() for each in find_hazards(None, Cib(context.cib), ClusterAgents(context.connection))}
-    warnings = [each for each in found if each.severity is Severity.WARNING and each.text() not in hazards]
+    warnings = [
+        each
+        for each in found
+        if each not in misread and each.severity is Severity.WARNING and each.text() not in hazards
+    ]
     warnings.sort(key=lambda each: not isinstance(each, ShortTimeouts))  # these can get a node fenced
     for each in warnings[:_MAX_WARNINGS]:
         yield Check("configuration-warning", State.NOTE, each.text(), each.remedy())

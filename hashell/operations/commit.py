@@ -46,7 +46,8 @@ class Commit:
 
     The change keeps all data records but those in `overrides`. With `is_explicit`, the user has named everything that
     `edit` changes, so it may override any record. If `read` is given, it is the current CIB, which `edit` must replace
-    instead of modifying it.
+    instead of modifying it with a validated one. Otherwise, new values that the cluster would misread are rewritten or
+    refused here, unless the change `is_rollback`.
     """
 
     def __init__(
@@ -57,8 +58,10 @@ class Commit:
         is_explicit: bool = False,
         overrides: Collection[RecordKey] = (),
         read: Element | None = None,
+        is_rollback: bool = False,
     ) -> None:
-        self._context, self._edit = context, edit
+        self._context = context
+        self._edit = edit if read is not None or is_rollback else with_exact_values(edit)
         self._is_explicit, self._overrides = is_explicit, overrides
         self.before = context.cib().root if read is None else read
         self.after = Cib(deepcopy(self.before) if read is None else read)
@@ -144,6 +147,18 @@ class Commit:
             return context.connection.change(edit, read=self.before if end_stops is None else None)
         finally:
             cluster.takes_back = ()
+
+
+def with_exact_values(edit: Edit) -> Edit:
+    """Return an edit that also rewrites or refuses the settings of `edit` that the cluster would misread."""
+    from hashell.grammar.exact_values import require_exact_values
+
+    def exact_edit(cib: Cib) -> None:
+        before = deepcopy(cib.root)
+        edit(cib)
+        require_exact_values(before, cib)
+
+    return exact_edit
 
 
 def announce_risks(context: Context, before: Element, after: Element) -> None:
@@ -314,7 +329,7 @@ def commit_edit(
     """Commit the edit of a command that changes single settings or objects, and return the new CIB."""
     from hashell.client.fencing.gaps import fencing_gap_warnings_for_edit
 
-    commit = Commit(context, edit, is_explicit=is_explicit)
+    commit = Commit(context, edit, is_explicit=is_explicit, is_rollback=bool(takes_back))
     before, after = commit.run(must_stop=must_stop, seconds=seconds, takes_back=takes_back)
     context.tell(*fencing_gap_warnings_for_edit(Cib(before), after))
     warn_of_unfit_hosts(context, before, after.root)

@@ -126,7 +126,6 @@ class Session(Context):
             relaxed=self.preferences.get("core.check_mode") == "relaxed",
             forced=self.options.force,
             at_once=self.interactive,
-            strict=True,
         )
 
     @property

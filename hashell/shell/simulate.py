@@ -261,19 +261,15 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
 
 
 def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
-    from hashell.model.values.dates import parse_date
-    from hashell.model.values.misreadings import check_date
+    from hashell.model.values.misreadings import exact_date
     from hashell.status.simulation.injections import Injections, parse_injection
     from hashell.status.simulation.simulator import Request
 
     date = None
     if options.set_datetime is not None:
-        date = parse_date(options.set_datetime, now)
+        date = exact_date(options.set_datetime, now)
         if date is None:
             raise _fail("--set-datetime", f"invalid date '{options.set_datetime}'", "use ISO 8601")
-        if misread := check_date(options.set_datetime):
-            message = misread.describe("--set-datetime", options.set_datetime)
-            print(f"warning: {message}; {misread.hint}", file=sys.stderr)
     form = "use RESOURCE_OPERATION_INTERVAL@NODE=RC"
     injected, failures = [], []
     for text in options.op_inject:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import subprocess
 import sys
 
@@ -16,14 +17,14 @@ def test_abbreviations_are_accepted_by_crm_attribute_but_not_cibadmin():
         Options("cibadmin", "").parse(["--verb"])
 
 
-@pytest.mark.parametrize(("text", "warns"), [("60", False), ("1min", False), ("1m30s", True)])
-def test_duration_that_is_read_in_part_gives_a_warning(text: str, warns: bool, capsys: pytest.CaptureFixture[str]):
-    assert duration(text) == 60
-    assert (text in capsys.readouterr().err) is warns
+def test_duration_means_what_it_says_or_is_refused():
+    assert [duration(text) for text in ("60", "1min", "1m30s", "0.5s")] == [60, 60, 90, 0.5]
+    with pytest.raises(argparse.ArgumentTypeError):
+        duration("1month")
 
 
 @pytest.mark.parametrize(("date", "warns"), [("2027-03-06T22:00:00-08:00", False), ("2027-03-06T22:00:00PST", True)])
 @pytest.mark.parametrize("words", [["iso8601"], ["crm_rule", "-c", "-r", "r", "-X", "<cib/>"]], ids=lambda w: w[0])
-def test_date_that_is_read_in_part_gives_a_warning(words: list[str], date: str, warns: bool):
+def test_date_that_is_read_in_part_is_reported(words: list[str], date: str, warns: bool):
     command = [sys.executable, "-m", "hashell.agenttools", *words, "--date", date]
     assert (date in subprocess.run(command, capture_output=True, text=True).stderr) is warns

@@ -76,6 +76,19 @@ def test_checks_need_no_login_and_have_no_body(server):
         assert server.get(path).text == ""
 
 
+def test_value_is_rewritten_or_refused(site, server):
+    def post(settings, **more):
+        body = {"text": f"primitive exact ocf:pacemaker:Dummy {settings}", **more}
+        return server.request("POST", "/v1/apply", body, site.admin_token)
+
+    assert post("utilization memory=16G", force=True).json["reason"] == "invalid-value"
+    clear = "meta target_role=Stopped op monitor interval=P1D"
+    assert [post(clear).json["changed"] for _ in range(2)] == [True, False]
+    shown = site.shell("configure", "show", "exact")
+    assert "target-role=Stopped" in shown and "interval=86400s" in shown
+    site.shell("configure", "delete", "exact")
+
+
 def test_apply_follows_the_reviewed_plan_and_is_logged(site, server):
     def post(path, text, headers=(), **more):
         return server.request("POST", path, {"text": text, **more}, site.admin_token, headers)

@@ -7,8 +7,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.help_topics import find_topic
 from hashell.shell.session import Session
@@ -55,7 +58,9 @@ def test_every_finding_names_a_command_that_works(
     hashell: Hashell, cib_file: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("EDITOR", "true")
-    hashell("-F", "configure", "load", "replace", "-", stdin=MISTAKEN)
+    config = Configuration(etree.parse(cib_file).getroot())  # no command would store some of these mistakes
+    apply_statements(config, config.parser.parse_text(MISTAKEN).check(), Mode.UPDATE)
+    cib_file.write_bytes(etree.tostring(config.root))
     told = [line for line in hashell("verify").err.splitlines() if re.match("error|warning", line)]
     assert len(told) > 20, told
     before = cib_file.read_text()

@@ -129,9 +129,9 @@ def test_verify_warns_if_members_can_disagree(hashell: Hashell, cib_file: Path, 
     assert result.code == 0 and (OLD in result.err and NEW in result.err) == conflicts
 
 
-def test_cibadmin_warns_of_a_conflict(cib_file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_cibadmin_refuses_a_conflict(cib_file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     store(cib_file, LAYOUTS["both"])
-    assert run_tool(["cibadmin", "-M", "-X", f'<nvpair id="{FIRST}-{OLD}" name="{OLD}" value="77"/>']) == 0
+    assert run_tool(["cibadmin", "-M", "-X", f'<nvpair id="{FIRST}-{OLD}" name="{OLD}" value="77"/>']) == 78
     assert NEW in capsys.readouterr().err
 
 

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib
 from hashell.shell.agent_calls import build_local_job
 from hashell.stack.pengine.operations.parameters import parameters
@@ -74,9 +76,14 @@ def test_a_local_agent_call_gets_the_effective_parameters(hashell: Hashell, cib_
         (f"rsc_template t {DUMMY}\nprimitive p @t params $id-ref=shared", True),
     ],
 )
-def test_commit_warns_of_ignored_references(hashell: Hashell, cib_file: Path, text: str, ignored: bool) -> None:
-    result = commit(hashell, f"primitive first {DUMMY} params $id=shared fake=x", text)
-    assert ("ignores the reference to shared" in result.err) is ignored
+def test_commit_refuses_ignored_references(hashell: Hashell, cib_file: Path, text: str, ignored: bool) -> None:
+    source = f"primitive first {DUMMY} params $id=shared fake=x\n{text}\n"
+    result = hashell("configure", stdin=f"{source}commit\n")
+    assert (result.code != 0, "ignores the reference to shared" in result.err) == (ignored, ignored)
+    if ignored:  # store it as an older release would have
+        config = Configuration(read(cib_file).root)
+        apply_statements(config, config.parser.parse_text(source).check(), Mode.UPDATE)
+        cib_file.write_bytes(etree.tostring(config.root))
     ws = schedule_cib(read(cib_file).root).working_set
     scheduled = next(leaf for top in ws.resources for leaf in top.leaves() if leaf.xml_id() == "p")
     assert ("fake" not in parameters(ws, scheduled, None)) is ignored

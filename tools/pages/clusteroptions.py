@@ -18,7 +18,7 @@ Pacemaker 3.0.2 renamed these options. The shell, the APIs and the bundled `crm_
 write the value under every name that is already stored. Below feature set 3.20.5, they always write the older name,
 which every member understands.
 
-Other tools, such as `cibadmin`, can give the two names different values. Pacemaker before 3.0.2 then uses the older
+Pacemaker's own tools can give the two names different values. Pacemaker before 3.0.2 then uses the older
 name, while later releases and hashell use the alias. `get_property` and `status` show the value that the DC uses.
 `configure verify` warns of the conflict, and setting the option again resolves it.
 """

@@ -56,6 +56,8 @@ mistyped node bans the current one |
 | An unknown global option | Drops it, even a mistyped `--cib=NAME` |
 | `core.no_ssh`, `path.*` and other options that hashell lacks | Follows them; hashell cannot |
 | `history transition WORD` | Shows the latest transition |
+| A [setting that the cluster would misread or ignore](../reference/language.md#values), such as two monitors with one \
+interval | Stores it. If its meaning is clear, as with `1m30s`, hashell stores an exact form instead |
 
 These are not supported:
 

@@ -12,6 +12,7 @@ from hashell.agenttools.cib_access import open_cib
 from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.output import Output
+from hashell.agenttools.value_guard import guard_edit
 from hashell.client.cluster import Cluster
 from hashell.client.sources import find_source
 from hashell.grammar.edit import meta_attributes, nvpairs, relocation
@@ -50,7 +51,8 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace, 
                 change = _edit_element if given.element else _clear_expired
 
             def edit(current: Cib) -> None:
-                report[:] = change(current, given)
+                with guard_edit(current):
+                    report[:] = change(current, given)
 
             _, changed = await cluster.change(edit)
             if given.command == "set-parameter" and not given.element:
@@ -75,7 +77,7 @@ def _add_settings(cib: Cib, given: argparse.Namespace, parent: etree._Element) -
         if pair is not None:
             resource = etree.SubElement(parent, owner.tag, id=owner.get("id", ""))
             block = etree.SubElement(resource, given.tag, id=next(pair.iterancestors()).get("id", ""))
-            etree.SubElement(block, "nvpair", id=pair.get("id", ""), value=given.parameter_value, name=given.operand)
+            etree.SubElement(block, "nvpair", id=pair.get("id", ""), value=pair.get("value", ""), name=given.operand)
 
 
 def _edit_element(cib: Cib, given: argparse.Namespace) -> list[str]:

@@ -24,6 +24,7 @@ from hashell.grammar.edit.normalization import statement_error
 from hashell.grammar.edit.objects import keep_order
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.exact_values import rewrite_values
 from hashell.grammar.syntax_tree import (
     CONTAINERS,
     DEFAULT_SET_IDS,
@@ -98,6 +99,7 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                 else:
                     leftovers.extra.append(key.name)
         apply_statements(config, statements, Mode.UPDATE, previous=before)
+        rewrite_values(before, config)  # first, so that the comparisons below see what will be stored
         restore_secrets(config, before)  # validation rejects the masks that remain
         target = index_objects(config)
         for constraint in list_runtime_constraints(config.root):
@@ -218,7 +220,7 @@ def _reconcile_omitted_options(block: Element, specified: dict[str, str], leftov
     """
     for pair in block.findall("nvpair"):
         name = pair.get("name", "")
-        if newer_name(name) in specified:
+        if newer_name(name) in specified or name.replace("-", "_") in specified:
             continue
         if is_runtime_option(block, name):
             leftovers.kept.append((block.get("id", ""), pair))

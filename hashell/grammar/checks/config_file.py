@@ -20,6 +20,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib, object_id
+from hashell.grammar.exact_values import ValueRewritten, judge_values, rewrite_values
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selectors import find_changed_objects
 from hashell.grammar.syntax_tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement
@@ -83,7 +84,13 @@ def check_text(
     statements = _apply(config, statements, found)
     found += [note for note in config.notes if note.place is not None]
     places = {(s.is_node, s.id or s.keyword): s for s in statements}
+    config.notes.clear()
+    rewrite_values(before.root, config)
+    for note in (note for note in config.notes if isinstance(note, ValueRewritten)):
+        statement = _statement_of(note.owner, places, config)
+        found.append(note.copy_with(place=None if statement is None else statement.place))
     errors, warnings = find_schema_errors(config)
+    errors += judge_values(before.root, config.root)
     further = judge(before, config, agents) if judge else ()
     for finding in [*errors, *warnings, *check(config, find_changed_objects(config, before)), *further]:
         located = _add_location(finding, places, config)

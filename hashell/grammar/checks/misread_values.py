@@ -1,106 +1,219 @@
-"""Warnings about values that the cluster reads only in part or not at all, and dates that older nodes read differently.
-
-These are never errors, because earlier releases have accepted such values.
-"""
+"""Finds the values in a configuration that the cluster reads only in part, or not at all."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from lxml.etree import _Element as Element
 
-from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.editable_cib import object_id
-from hashell.grammar.syntax_tree import attributes, iter_own_elements
+from hashell.grammar.checks.value_types import type_of
 from hashell.model.cib.feature_set import list_nodes_ignoring_offsets
 from hashell.model.fence_device_kinds import KIND_PARAMETER, DeviceKind
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, Option
-from hashell.model.options.resources import GUEST_OPTIONS, OPERATION_OPTIONS, RESOURCE_OPTIONS
+from hashell.model.options.fencing import FENCE_OPTIONS
+from hashell.model.options.resources import META_OPTIONS, OPERATION_OPTIONS
+from hashell.model.query import CibQuery
 from hashell.model.values import misreadings
-from hashell.model.values.dates import UNITS, separate_offset
-from hashell.model.values.fence_parameters import parse_host_map
+from hashell.model.values.dates import UNITS, from_epoch, parse_date, separate_offset
+from hashell.model.values.durations import milliseconds
 from hashell.model.values.misreadings import Misreading
+from hashell.model.values.scalars import LL_MAX, integer
 
 Check = Callable[[str], Misreading | None]
 
 
+class Flaw(NamedTuple):
+    """A setting in `element` that does not have the effect that it states.
+
+    `repair` rewrites the setting so that it has, and `outcome` describes that. A setting without a clear meaning has
+    no repair. With `is_latent`, only a release that the cluster does not run now would misread it.
+    """
+
+    element: Element
+    message: str
+    hint: str
+    repair: Callable[[], None] | None = None
+    outcome: str = ""
+    is_latent: bool = False
+
+
+class _Value(NamedTuple):
+    """The XML attribute that holds a value, with the check for its type. `subject` names the value in messages."""
+
+    subject: str
+    attribute: str
+    check: Check
+
+
+def find_misread_values(query: CibQuery, part: Element) -> Iterator[Flaw]:
+    """Yield a flaw for each value in the attributes of one XML element that the cluster does not read as written."""
+    for subject, attribute, check in _list_values(query, part):
+        text = part.get(attribute, "")
+        found, is_latent = check(text), False
+        if found is None and check is misreadings.check_date and separate_offset(text) != text:
+            found = Misreading("local time by Pacemaker before 3.0.2", "", text)
+            is_latent = not list_nodes_ignoring_offsets(query.root)
+        if found is None:
+            continue
+        message = f"{subject} cannot be '{text}'" if found.reading is None else found.describe(subject, text)
+        exact = separate_offset(found.exact) if check is misreadings.check_date else found.exact
+        if exact:
+            outcome = f"{subject} '{text}' is stored as '{exact}'"
+            yield Flaw(part, message, f"write '{exact}'", partial(part.set, attribute, exact), outcome, is_latent)
+        else:
+            yield Flaw(part, message, found.hint)
+    if part.tag == "date_expression":
+        start, end = (parse_date(part.get(name), from_epoch(0)) for name in ("start", "end"))
+        if start is not None and end is not None and start.epoch() > end.epoch():
+            message = f"the rule's end '{part.get('end')}' is before its start '{part.get('start')}'"
+            yield Flaw(part, message, "the rule would never match; correct one of the dates")
+
+
+# -- checks ------------------------------------------------------------------------------------------------------
+
+
+def _check_option(option: Option, text: str) -> Misreading | None:
+    """Check the value of a cluster, resource or operation option that is neither a number nor a time."""
+    wanted = type_of(option)
+    if option.name == "stonith-action" and text not in option.choices:  # the only one that is case-sensitive
+        exact = text.lower().removeprefix("power")
+        return Misreading(None, wanted.wanted, exact if exact in option.choices else "")
+    return None if wanted.test(text) else Misreading(None, wanted.wanted)
+
+
+def _check_operation_timeout(text: str) -> Misreading | None:
+    found = misreadings.check_timeout(text)
+    if milliseconds(found.exact if found else text) == 0:
+        return Misreading("20s, the default", "expected a duration above 0, such as 90s")
+    return found
+
+
+def _check_watchdog_timeout(text: str) -> Misreading | None:
+    """Check `stonith-watchdog-timeout`, which any negative value sets to twice the watchdog's own timeout."""
+    return None if integer(text) < 0 else misreadings.check_timeout(text)
+
+
+def _check_not_negative(check: Check, text: str) -> Misreading | None:
+    return Misreading(None, "expected a number that is not negative") if text.lstrip()[:1] == "-" else check(text)
+
+
+def _check_compared(text: str) -> Misreading | None:
+    """Check a value that a rule without a type compares as a number if it begins with one, and else as a string."""
+    found = misreadings.check_number(text) if "." in text else misreadings.check_integer(text, LL_MAX)
+    if found is None or found.reading is None:
+        return None
+    return Misreading(found.reading, f"{found.hint}, or put string: or version: before the operator")
+
+
 def _check_device_kind(text: str) -> Misreading | None:
     kinds = [kind.value for kind in DeviceKind]
-    if not text or text.lower() in kinds:
+    if text.lower() in kinds:
         return None
     return Misreading("unknown, which leaves a fenced node off", f"write one of {', '.join(kinds)}")
 
 
-_TIMES: Mapping[str, Check] = {
+def _check_delays(text: str) -> Misreading | None:
+    """Check `pcmk_delay_base`, which is one delay or a map such as `node1:5s;node2:10s`."""
+    if ":" not in text and "=" not in text:
+        return misreadings.check_delay(text)
+    entries = []
+    for entry in re.findall(r"[^;\s]+", text):
+        node, _, delay = entry.replace("=", ":", 1).partition(":")
+        found = misreadings.check_delay(delay)
+        if not node or (found and not found.exact):
+            return Misreading(None, "write whole seconds for each node, such as node1:0s;node2:15s")
+        entries.append(f"{node}:{found.exact if found else delay}")
+    return None if entries == re.findall(r"[^;\s]+", text) else Misreading(None, "", ";".join(entries))
+
+
+def _check_host_map(text: str) -> Misreading | None:
+    """Check `pcmk_host_map`, in which a comma separates the ports of one node, and never two nodes."""
+    entries = re.findall(r"[^;\s]+", re.sub(r"\\.", "_", text))
+    if all(re.fullmatch(r"[^:=]+[:=].+", entry) and not re.search(r",[^,:=]+[:=]", entry) for entry in entries):
+        return None
+    return Misreading(None, "write NODE:PORT entries with semicolons between them, such as node1:1;node2:2,3")
+
+
+_KINDS: Mapping[str, Check] = {
     "date": misreadings.check_date,
+    "integer": misreadings.check_integer,
     "interval": misreadings.check_interval,
+    "score": misreadings.check_score,
     "timeout": misreadings.check_timeout,
 }
-_NUMBERS: Mapping[str, Check] = {"integer": misreadings.check_score, "score": misreadings.check_score}
+
+
+def _select_check(option: Option) -> Check:
+    return _KINDS.get(option.kind) or partial(_check_option, option)
+
+
+_OPERATION: Mapping[str, Check] = {
+    **{option.name: _select_check(option) for option in OPERATION_OPTIONS},
+    "timeout": _check_operation_timeout,
+}
+#: The attributes of `op` that the schema does not validate.
+_OPERATION_TIMES = ("interval", "timeout", "start-delay", "interval-origin")
+_META: Mapping[str, Check] = {
+    option.name: partial(_check_not_negative, _select_check(option))
+    if option.kind == "integer" or option.name == "migration-threshold"
+    else _select_check(option)
+    for option in META_OPTIONS
+}
+_PROPERTIES: Mapping[str, Check] = {
+    **{name: _select_check(option) for name, option in PROPERTIES.items()},
+    "load-threshold": misreadings.check_percentage,
+    "stonith-watchdog-timeout": _check_watchdog_timeout,
+}
+_ALERT: Mapping[str, Check] = {"timeout": misreadings.check_timeout, "enabled": _OPERATION["enabled"]}
+_FENCE_PARAMETERS: Mapping[str, Check] = {
+    **{option.name: _select_check(option) for option in FENCE_OPTIONS},
+    **{option.name: misreadings.check_count for option in FENCE_OPTIONS if option.kind == "integer"},
+    "pcmk_delay_base": _check_delays,
+    "pcmk_delay_max": misreadings.check_delay,
+    "pcmk_host_map": _check_host_map,
+    KIND_PARAMETER: _check_device_kind,
+}
 _COMPARISONS: Mapping[str, Check] = {
-    "integer": misreadings.check_integer,
+    "integer": partial(misreadings.check_integer, limit=LL_MAX),
     "number": misreadings.check_number,
     "version": misreadings.check_version,
 }
-# Without the integers and scores, for which `checks.settings` already refuses trailing text.
-_OPERATION = {option.name: option for option in OPERATION_OPTIONS}
-_META = {option.name: option for option in (*RESOURCE_OPTIONS, *GUEST_OPTIONS)}
-_FENCE_PARAMETERS: Mapping[re.Pattern[str], Check] = {
-    re.compile(r"pcmk_\w+_timeout"): misreadings.check_interval,
-    re.compile(r"pcmk_delay_(base|max)"): misreadings.check_delay,
-    re.compile(r"pcmk_action_limit|pcmk_\w+_retries"): misreadings.check_count,
-    re.compile(re.escape(KIND_PARAMETER)): _check_device_kind,
+#: The lowest and highest value of each field of a `date_spec`.
+_DATE_FIELDS = {
+    "seconds": (0, 59),
+    "minutes": (0, 59),
+    "hours": (0, 23),
+    "weekdays": (1, 7),
+    "monthdays": (1, 31),
+    "yeardays": (1, 366),
+    "weeks": (1, 53),
+    "months": (1, 12),
+    "years": (1970, 9999),
+    "weekyears": (1970, 9999),
 }
 
 
-class _Value(NamedTuple):
-    """A value in the configuration, with the check for its type. `subject` names it in messages."""
-
-    subject: str
-    text: str
-    check: Check
-    only_partial: bool = False  #: set if a value that cannot be read at all is reported elsewhere, or is valid
+# -- where the values are ----------------------------------------------------------------------------------------
 
 
-def find_misread_values(config: Configuration, element: Element) -> Iterator[CheckWarning]:
-    """Yield a warning for each value of a configuration object that the cluster may not read as it is written."""
-    for value in (value for part in iter_own_elements(element) for value in _list_values(config, part)):
-        found = value.check(value.text)
-        if found is not None and (found.reading is not None or not value.only_partial):
-            yield CheckWarning(
-                owner=object_id(element), message=found.describe(value.subject, value.text), hint=found.hint
-            )
-        elif found is None and value.check is misreadings.check_date:
-            yield from _check_offset(config, element, value)
-
-
-def _check_offset(config: Configuration, element: Element, date: _Value) -> Iterator[CheckWarning]:
-    """Warn if a node that can become DC may ignore the UTC offset of a date."""
-    portable = separate_offset(date.text)
-    if portable != date.text and (nodes := list_nodes_ignoring_offsets(config.root)):
-        yield CheckWarning(
-            owner=object_id(element),
-            message=f"{date.subject} '{date.text}' may be read as local time if {' or '.join(nodes)} is the DC: "
-            "hashell before 1.4.1 and Pacemaker before 3.0.2 ignore this UTC offset",
-            hint=f"write '{portable}', which all releases read alike",
-        )
-
-
-def _list_values(config: Configuration, part: Element) -> Iterator[_Value]:
+def _list_values(query: CibQuery, part: Element) -> Iterator[_Value]:
     """Yield the typed values in the attributes of one XML element."""
     if part.tag == "nvpair":
-        yield from _list_pair_values(config, part)
+        yield from _list_pair_value(query, part)
     elif part.tag == "expression":
-        yield from _list_compared_values(part)
-    elif part.tag in ("op", "date_expression", "duration", "date_spec", "op_expression"):
-        for name, text in attributes(part):
-            if part.tag == "op":
-                yield from _list_option(_OPERATION.get(name), f"{name} of its {part.get('name')} operation", text)
-            elif (check := _find_rule_check(part.tag, name)) is not None:
-                yield _Value(f"the rule's {name}", text, check)
+        yield from _list_compared_value(part)
+    elif part.tag == "op":
+        for name in (name for name in _OPERATION_TIMES if name in part.attrib):
+            yield _Value(f"{name} of its {part.get('name')} operation", name, _OPERATION[name])
+    elif part.tag in ("date_expression", "duration", "date_spec", "op_expression"):
+        for name in map(str, part.attrib):
+            if (check := _find_rule_check(part.tag, name)) is not None:
+                yield _Value(f"the rule's {name}", name, check)
+    elif "score" in part.attrib:
+        yield _Value("score", "score", misreadings.check_score)
 
 
 def _find_rule_check(tag: str, name: str) -> Check | None:
@@ -108,65 +221,49 @@ def _find_rule_check(tag: str, name: str) -> Check | None:
         return misreadings.check_date
     if tag == "duration" and name in UNITS:
         return misreadings.check_integer
-    if tag == "date_spec" and name not in ("id", "moon"):
-        return misreadings.check_range
+    if tag == "date_spec" and name in _DATE_FIELDS:
+        lowest, highest = _DATE_FIELDS[name]
+        return partial(misreadings.check_range, lowest=lowest, highest=highest)
     return misreadings.check_interval if (tag, name) == ("op_expression", "interval") else None
 
 
-def _list_compared_values(expression: Element) -> Iterator[_Value]:
+def _list_compared_value(expression: Element) -> Iterator[_Value]:
     """Yield the literal with which a rule compares a node attribute, unless it is compared as a string."""
-    text, kind = expression.get("value"), expression.get("type", "").lower()
-    if text is None or expression.get("value-source", "literal") != "literal":
+    kind = expression.get("type", "").lower()
+    if expression.get("value") is None or expression.get("value-source", "literal") != "literal":
         return
     subject = f"the rule's value for {expression.get('attribute')}"
     if kind in _COMPARISONS:
-        yield _Value(subject, text, _COMPARISONS[kind])
+        yield _Value(subject, "value", _COMPARISONS[kind])
     elif not kind and expression.get("operation") in ("lt", "lte", "gt", "gte"):
-        yield _Value(subject, text, _COMPARISONS["number" if "." in text else "integer"], only_partial=True)
+        yield _Value(subject, "value", _check_compared)
 
 
-def _list_option(option: Option | None, subject: str, text: str) -> Iterator[_Value]:
-    if option is not None and option.kind in _TIMES:
-        yield _Value(subject, text, _TIMES[option.kind], only_partial=True)
-
-
-def _list_pair_values(config: Configuration, pair: Element) -> Iterator[_Value]:
+def _list_pair_value(query: CibQuery, pair: Element) -> Iterator[_Value]:
     name, text, block = pair.get("name", ""), pair.get("value"), pair.getparent()
     owner = None if block is None else block.getparent()
-    if not text or block is None or owner is None:
+    if not text or text.lower() == "#default" or block is None or owner is None:
         return
+    subject, check = name, None
     if block.tag == "utilization":
-        yield _Value(f"utilization {name}", text, misreadings.check_integer)
+        subject, check = f"utilization {name}", misreadings.check_integer
     elif block.tag == "cluster_property_set":
-        yield from _list_property(name, text)
+        check = _PROPERTIES.get(NEWER_NAMES.get(name, name))
     elif owner.tag == "node":
         if name in ("standby", "maintenance"):
-            yield _Value(name, text, misreadings.check_boolean)
+            check = misreadings.check_boolean
+        elif name.startswith("#health"):
+            check = misreadings.check_score
     elif block.tag == "meta_attributes":
-        if owner.tag not in ("alert", "recipient"):
-            yield from _list_option((_OPERATION if owner.tag in ("op", "op_defaults") else _META).get(name), name, text)
-        elif name == "timeout":
-            yield _Value(name, text, misreadings.check_timeout)
+        checks = {"op": _OPERATION, "op_defaults": _OPERATION, "alert": _ALERT, "recipient": _ALERT}
+        check = checks.get(owner.tag, _META).get(name)
+        if owner.tag == "op":
+            subject = f"{name} of its {owner.get('name')} operation"
     elif owner.tag in ("primitive", "template") and not text.startswith("lrm://"):
-        yield from _list_parameter_values(config, owner, name, text)
-
-
-def _list_property(name: str, text: str) -> Iterator[_Value]:
-    option = PROPERTIES.get(NEWER_NAMES.get(name, name))
-    if name == "load-threshold":
-        yield _Value(name, text, misreadings.check_percentage)
-    elif option is not None and option.kind in _NUMBERS:
-        yield _Value(name, text, _NUMBERS[option.kind], only_partial=True)
-    else:
-        yield from _list_option(option, name, text)
-
-
-def _list_parameter_values(config: Configuration, resource: Element, name: str, text: str) -> Iterator[_Value]:
-    """Yield the value of a parameter that the cluster reads instead of the agent."""
-    if name == "reconnect_interval" and config.query.agent(resource).is_remote:
-        yield _Value(name, text, misreadings.check_interval)
-    elif name.startswith(("pcmk_", KIND_PARAMETER)) and config.query.agent(resource).is_fencing:
-        for check in (check for names, check in _FENCE_PARAMETERS.items() if names.fullmatch(name)):
-            is_map = name == "pcmk_delay_base" and (":" in text or "=" in text)
-            for each in parse_host_map(text).values() if is_map else [text]:
-                yield _Value(name, each, check)
+        # The cluster reads these parameters instead of the agent.
+        if name == "reconnect_interval" and query.agent(owner).is_remote:
+            check = misreadings.check_interval
+        elif name in _FENCE_PARAMETERS and query.agent(owner).is_fencing:
+            check = _FENCE_PARAMETERS[name]
+    if check is not None:
+        yield _Value(subject, "value", check)

@@ -32,19 +32,11 @@ from hashell.grammar.checks.fencing import (
     check_topology,
     check_watchdog_fencing,
 )
-from hashell.grammar.checks.ignored_id_refs import find_ignored_references
-from hashell.grammar.checks.misread_values import find_misread_values
+from hashell.grammar.checks.ignored_settings import is_misnamed
 from hashell.grammar.checks.node_lists import check_node_lists
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
-from hashell.grammar.checks.renamed_options import check_option_names
-from hashell.grammar.checks.settings import (
-    META,
-    OPERATION,
-    find_invalid_attributes,
-    find_invalid_defaults,
-    find_invalid_parameters,
-)
+from hashell.grammar.checks.settings import META, OPERATION, find_invalid_parameters
 from hashell.grammar.checks.start_alone import check_start_alone
 from hashell.grammar.checks.storage_order import check_storage_order
 from hashell.grammar.checks.timeouts import check_timeouts
@@ -69,6 +61,7 @@ from hashell.model.text.node_names import suggest_node
 from hashell.model.text.spelling import closest_match
 from hashell.model.values import regular_expressions
 from hashell.model.values.durations import interval_ms, parse_interval
+from hashell.model.values.misreadings import check_interval
 from hashell.model.values.scalars import boolean
 
 META_ATTRIBUTES = frozenset(META)
@@ -106,7 +99,6 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     for element in elements:
         found += check_redacted_values(config, element)
         found += check_value_types(config, element)
-        found += find_misread_values(config, element)
         found += check_old_pacemaker_values(config, element)
     found += check_watchdog_fencing(config, elements)
     found += [*check_device_addresses(config, elements), *check_target_spelling(config, elements)]
@@ -122,10 +114,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     ]
     found += check_server_reachability(config, elements)
     found += check_storage_order(config, elements)
-    found += find_ignored_references(config, elements)
     found += check_interleave(config, elements)
-    if any(keyword_of(element) == "property" for element in elements):
-        found += check_option_names(config.root)
     found += check_start_alone(config, elements)
     found += check_contradictions(config, elements)
     found += find_order_cycles(config, elements)
@@ -134,16 +123,12 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
 
 
 def check_value_types(config: Configuration, element: Element) -> Iterator[Diagnostic]:
-    """Yield a diagnostic for each value in a configuration object that the cluster or agent cannot parse.
-
-    Values that schema validation already rejects are skipped.
-    """
-    faults = [f for f in find_invalid_attributes(element) if not f.refused]
-    faults += find_invalid_defaults(element, keyword_of(element))
+    """Yield a diagnostic for each parameter of an object that its agent cannot parse, and each typo in its rules."""
+    faults = []
     if element.tag in ("primitive", "template"):
         agent = config.query.agent(element)
         info = config.agents.info(*agent) if agent.type else None
-        faults += find_invalid_parameters(element, info.parameters) if info is not None else []
+        faults = list(find_invalid_parameters(element, info.parameters if info is not None else {}))
     for fault in faults:
         kind = UnusableValue if fault.sure else ImpossibleValue if fault.impossible else CheckWarning
         yield kind(owner=object_id(element), message=fault.text(), hint=fault.hint)
@@ -294,7 +279,7 @@ def _check_operation_attributes(element: Element, info: AgentInfo | None) -> Ite
     for op in element.findall("operations/op"):
         for pair in op.findall("instance_attributes/nvpair"):
             name = pair.get("name", "")
-            if name and name not in known and not name.startswith(("OCF_", "CRM_meta_")):
+            if name and name not in known and not name.startswith(("OCF_", "CRM_meta_")) and not is_misnamed(pair):
                 yield _warning(
                     element,
                     f"unknown attribute '{name}' of its {op.get('name')} operation",
@@ -321,24 +306,9 @@ def _check_monitors(config: Configuration, elements: list[Element]) -> Iterator[
 
 
 def _check_intervals(element: Element) -> Iterator[Diagnostic]:
-    seen: list[str] = []
-    for op in element.findall("operations/op"):
-        name, interval = op.get("name", ""), op.get("interval")
-        if interval is None:
-            continue
-        span = parse_interval(interval)
-        if name == "monitor":
-            if span == 0:
-                yield _warning(element, "interval in monitor should be larger than 0", "it is run only once otherwise")
-            elif interval in seen:
-                yield _warning(
-                    element,
-                    f"interval in monitor must be unique ({interval} is used twice)",
-                    "make one of them a second longer",
-                )
-            seen.append(interval)
-        elif name in ("start", "stop") and span:
-            yield _warning(element, f"the interval of {name} is {interval}, it must be 0")
+    for op in element.findall("operations/op[@name='monitor'][@interval]"):
+        if (interval := op.get("interval", "")) and parse_interval(interval) == 0 and not check_interval(interval):
+            yield _warning(element, "interval in monitor should be larger than 0", "it is run only once otherwise")
 
 
 def _check_meta_attributes(config: Configuration, element: Element) -> Iterator[Diagnostic]:
@@ -349,11 +319,11 @@ def _check_meta_attributes(config: Configuration, element: Element) -> Iterator[
             yield _error(
                 element, f"{name}=false on a group is deprecated", "use constraints with a resource set instead"
             )
-        elif name and name not in known:
+        elif name and name not in known and not is_misnamed(pair):
             yield _warning(
                 element, f"unknown attribute '{name}'", _suggest_name(name, known) or "the cluster ignores it"
             )
-        elif name in ("master-max", "master-node-max"):
+        elif name in known and name in ("master-max", "master-node-max"):
             new = name.replace("master", "promoted")
             yield _error(element, f"the meta attribute {name} is deprecated", f"write {new}")
 
@@ -476,25 +446,14 @@ def _check_options(element: Element, keyword: str) -> Iterator[Diagnostic]:
     }[keyword]
     for pair in element.findall("nvpair"):
         name, value = pair.get("name") or "", pair.get("value")
-        if keyword == "property" and name in META_ATTRIBUTES and name not in known:
-            hint = f"it is a meta attribute; set it for all resources with `configure rsc_defaults {name}=VALUE`"
-            yield _warning(element, f"unknown attribute '{name}'", hint)
-        elif name and name not in known:
-            yield _warning(
-                element, f"unknown attribute '{name}'", _suggest_name(name, known) or "the cluster ignores it"
-            )
-        elif keyword == "property" and (older := NEWER_NAMES.get(name, name)) in PROPERTIES and value is not None:
-            option = PROPERTIES[older]
-            if not option.valid(value):
-                hint = (
-                    f"expected one of {', '.join(option.choices)}"
-                    if option.choices
-                    else f"expected a value of type {option.kind}"
-                )
-                used = option.instead or option.default
-                yield _error(element, f"invalid value '{value}' for {name}: {used} would be used instead", hint)
-            elif name == "dropout-tolerance":
+        if name in known:
+            if name == "dropout-tolerance" and value is not None:
                 yield from _check_dropout_tolerance(element, value)
+        elif name and not is_misnamed(pair):
+            hint = _suggest_name(name, known) or "the cluster ignores it"
+            if keyword == "property" and name in META_ATTRIBUTES:
+                hint = f"it is a meta attribute; set it for all resources with `configure rsc_defaults {name}=VALUE`"
+            yield _warning(element, f"unknown attribute '{name}'", hint)
 
 
 def _check_dropout_tolerance(element: Element, value: str) -> Iterator[Diagnostic]:

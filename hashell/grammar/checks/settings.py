@@ -17,16 +17,8 @@ from lxml.etree import _Element as Element
 
 from hashell.grammar.agent_metadata import Parameter
 from hashell.grammar.checks.value_types import ANYTHING, KINDS, ValueType, one_of, type_of
-from hashell.lightclass import dataclass, replace
-from hashell.model.options.resources import (
-    CLONE_OPTIONS,
-    GUEST_OPTIONS,
-    ON_FAIL,
-    OPERATION_OPTIONS,
-    RARE_OPTIONS,
-    RESOURCE_OPTIONS,
-    ROLES,
-)
+from hashell.lightclass import dataclass
+from hashell.model.options.resources import META_OPTIONS, ON_FAIL, OPERATION_OPTIONS, ROLES
 
 #: Attributes of an operation, which op_defaults may have, too.
 OPERATION: Mapping[str, ValueType] = {o.name: type_of(o) for o in OPERATION_OPTIONS}
@@ -42,17 +34,15 @@ _IN_SCHEMA: Mapping[str, ValueType] = {
 _OF_OPERATION = {**OPERATION, **_IN_SCHEMA}
 
 #: Meta attributes of resources and their containers.
-META: Mapping[str, ValueType] = {
-    o.name: type_of(o) for o in (*RESOURCE_OPTIONS, *CLONE_OPTIONS, *GUEST_OPTIONS, *RARE_OPTIONS)
-}
+META: Mapping[str, ValueType] = {o.name: type_of(o) for o in META_OPTIONS}
 
 
 @dataclass(frozen=True, slots=True)
 class InvalidSetting:
     """A setting whose value has the wrong type, with a hint for the user.
 
-    `subject` names the setting in messages. `sure` is true if the value certainly does not work, and `refused` if the
-    CIB schema rejects it too. `impossible` is true if no agent can use it, whatever its metadata says.
+    `subject` names the setting in messages. `sure` is true if the value certainly does not work. `impossible` is true
+    if no agent can use it, whatever its metadata says.
     """
 
     name: str
@@ -60,7 +50,6 @@ class InvalidSetting:
     hint: str
     subject: str
     sure: bool = True
-    refused: bool = False
     impossible: bool = False
 
     def text(self) -> str:
@@ -74,8 +63,7 @@ def find_invalid_attributes(element: Element) -> Iterator[InvalidSetting]:
     for op in element.findall("operations/op"):
         about = f" of its {op.get('name')} operation"
         given = [(str(name), str(value)) for name, value in op.items()]
-        for fault in _find_invalid(given, _OF_OPERATION, about):
-            yield replace(fault, refused=fault.name in _IN_SCHEMA)
+        yield from _find_invalid(given, _OF_OPERATION, about)
         yield from _find_invalid(_pairs(op, "meta_attributes"), OPERATION, about)
     if element.tag == "monitor":
         yield from _find_invalid([(str(name), str(value)) for name, value in element.items()], OPERATION)

@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 
 from hashell.lightclass import dataclass
 from hashell.model.options.cluster import Option
-from hashell.model.values.dates import from_epoch, parse_date
-from hashell.model.values.durations import milliseconds, parse_interval
+from hashell.model.text.spelling import closest_match
+from hashell.model.values.misreadings import Misreading, check_date, check_interval, check_score, check_timeout
 from hashell.model.values.scalars import boolean
 
 _FORMER_ROLES = {"master": "promoted", "slave": "unpromoted"}
@@ -79,8 +79,17 @@ def _are_pairs(value: str) -> bool:
         return False
 
 
+def _is_clear(check: Callable[[str], Misreading | None]) -> Callable[[str], bool]:
+    """Return a test for values that the cluster reads as they are written, or that a commit rewrites."""
+    return lambda value: (found := check(value)) is None or bool(found.exact)
+
+
+def _is_mistyped_boolean(value: str) -> bool:
+    """Return whether a value is a typing error such as `ture`, and not a third choice such as `safe`."""
+    return bool(closest_match(value.lower(), ("true", "false"), 0.75))
+
+
 _WHOLE = re.compile(r"\s*[+-]?\d+\s*", re.ASCII)
-_INFINITE = ("INFINITY", "+INFINITY", "-INFINITY")
 _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 # Numbers that agents accept: fractions, time or size units, hexadecimal, and lists of these.
 _NUMBER = (
@@ -93,22 +102,20 @@ ANYTHING = ValueType(lambda value: True, "")
 # Types by name. Types that are not listed accept any value.
 KINDS: Mapping[str, ValueType] = {
     "boolean": ValueType(lambda value: boolean(value) is not None, "expected true or false"),
-    "interval": ValueType(lambda value: parse_interval(value) is not None, "expected a duration such as 10s or 2min"),
-    "timeout": ValueType(lambda value: milliseconds(value) is not None, "expected a duration such as 30s or 2min"),
+    "interval": ValueType(_is_clear(check_interval), "expected a duration such as 10s or 2min"),
+    "timeout": ValueType(_is_clear(check_timeout), "expected a duration such as 30s or 2min"),
     "integer": ValueType(lambda value: _WHOLE.fullmatch(value) is not None, "expected an integer"),
-    "score": ValueType(
-        lambda value: value in _INFINITE or _WHOLE.fullmatch(value) is not None, "expected an integer or INFINITY"
-    ),
-    "date": ValueType(
-        lambda value: parse_date(value, from_epoch(0, 0)) is not None, "expected a date such as 2026-01-31 02:00:00"
-    ),
+    "score": ValueType(_is_clear(check_score), "expected an integer or INFINITY"),
+    "date": ValueType(_is_clear(check_date), "expected a date such as 2026-01-31 02:00:00"),
     "id": ValueType(lambda value: _ID.match(value) is not None, "expected a letter, then letters, digits, _ . -"),
     "ip": ValueType(is_address, "expected an IP address such as 192.0.2.9", _is_impossible_address),
     "netmask": ValueType(_is_netmask, "expected a prefix length such as 24", lambda value: _exceeds(value, 128)),
     "port": ValueType(_is_port, "expected a number from 1 to 65535", lambda value: _exceeds(value, 65535)),
     "pairs": ValueType(_are_pairs, "expected space-separated name=value pairs"),
     "number": ValueType(lambda value: _NUMBERS.fullmatch(value) is not None, "the agent expects an integer"),
-    "flag": ValueType(lambda value: boolean(value) is not None, "the agent expects true or false"),
+    "flag": ValueType(
+        lambda value: boolean(value) is not None, "the agent expects true or false", _is_mistyped_boolean
+    ),
 }
 
 

@@ -14,22 +14,10 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import DEFAULT_SET_IDS, Statement, detach
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Place
-from hashell.model.options.cluster import PROPERTIES
+from hashell.model.options.cluster import MOVED_PROPERTIES, PROPERTIES, RENAMED_PROPERTIES
 
 _ROLE_ATTRIBUTES = ("role", "rsc-role", "with-rsc-role")
 RENAMED_META = {"master-max": "promoted-max", "master-node-max": "promoted-node-max"}
-_RENAMED_PROPERTIES = {
-    "crmd-finalization-timeout": "join-finalization-timeout",
-    "crmd-integration-timeout": "join-integration-timeout",
-    "crmd-transition-delay": "transition-delay",
-    "transition-idle-timeout": "cluster-delay",
-}
-_MOVED_PROPERTIES = {
-    "default-action-timeout": ("op_defaults", "timeout"),
-    "default-migration-threshold": ("rsc_defaults", "migration-threshold"),
-    "default-resource-stickiness": ("rsc_defaults", "resource-stickiness"),
-    "is-managed-default": ("rsc_defaults", "is-managed"),
-}
 #: Properties whose function is lost, with the remedy.
 _REMOVED_PROPERTIES = {
     "default-resource-failure-stickiness": "set migration-threshold in rsc_defaults",
@@ -241,9 +229,9 @@ def _convert_property(cib: Cib, statement: Statement, pair: Element, statements:
     if (name, value) == ("stonith-action", "poweroff"):
         pair.set("value", "off")
         _note(cib, statement, f"{typed}=poweroff", "is converted to off")
-    if name in _RENAMED_PROPERTIES or (name != typed and name in PROPERTIES):
-        _rename(cib, statement, pair, _RENAMED_PROPERTIES.get(name, name))
-    elif name in _MOVED_PROPERTIES:
+    if name in RENAMED_PROPERTIES or (name != typed and name in PROPERTIES):
+        _rename(cib, statement, pair, RENAMED_PROPERTIES.get(name, name))
+    elif name in MOVED_PROPERTIES:
         is_new = all(each.get("value") != value for each in stored)
         _move_to_defaults(cib, statement, pair, statements, overwrite=is_new)
     elif name in _REMOVED_PROPERTIES:
@@ -272,7 +260,7 @@ def _move_to_defaults(
     `overwrite` is set.
     """
     typed, value = pair.get("name", ""), pair.get("value", "")
-    section, name = _MOVED_PROPERTIES[typed.replace("_", "-")]
+    section, name = MOVED_PROPERTIES[typed.replace("_", "-")]
     if not _is_unconditional(statement.element):
         raise statement_error(
             statement,

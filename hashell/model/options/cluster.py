@@ -152,6 +152,20 @@ NEWER_NAMES: Mapping[str, str] = {
     "cancel-removed-actions": "stop-orphan-actions",
 }
 
+# Properties of Pacemaker 1.x and 2.0, with their current names or their places among the defaults.
+RENAMED_PROPERTIES = {
+    "crmd-finalization-timeout": "join-finalization-timeout",
+    "crmd-integration-timeout": "join-integration-timeout",
+    "crmd-transition-delay": "transition-delay",
+    "transition-idle-timeout": "cluster-delay",
+}
+MOVED_PROPERTIES = {
+    "default-action-timeout": ("op_defaults", "timeout"),
+    "default-migration-threshold": ("rsc_defaults", "migration-threshold"),
+    "default-resource-stickiness": ("rsc_defaults", "resource-stickiness"),
+    "is-managed-default": ("rsc_defaults", "is-managed"),
+}
+
 
 def newer_name(name: str) -> str:
     """Return an option's name in newer Pacemaker releases, or `name` if it was not renamed."""

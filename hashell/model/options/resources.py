@@ -90,6 +90,8 @@ RARE_OPTIONS: tuple[Option, ...] = (
     Option("master-node-max", "integer", "1", "the former name of promoted-node-max"),
 )
 
+META_OPTIONS: tuple[Option, ...] = (*RESOURCE_OPTIONS, *CLONE_OPTIONS, *GUEST_OPTIONS, *RARE_OPTIONS)
+
 # Operation attributes, also valid in op_defaults. The kind `date` is a date and time.
 OPERATION_OPTIONS: tuple[Option, ...] = (
     Option("interval", "interval", "0s", "how often the operation repeats; 0 runs it once"),

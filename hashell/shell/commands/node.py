@@ -262,14 +262,7 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
 
 
 def _warn_if_ineffective(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
-    """Warn if a permanent attribute has no effect, because it is an invalid boolean or a transient one overrides it."""
-    if attribute in ("standby", "maintenance") and boolean(value) is None:
-        session.tell(
-            Warned(
-                message=f"{attribute}={value} counts as off, because the value is not a boolean",
-                hint=f"`node {attribute} {name}` turns {attribute} mode on",
-            )
-        )
+    """Warn if a permanent attribute has no effect, because a transient one overrides it."""
     other = next((pair.get("value", "") for pair in edit_nodes.find_transient_pairs(cib.root, name, attribute)), value)
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
         message = (
@@ -289,6 +282,8 @@ def utilization(session: Session, words: list[str]) -> None:
 
 
 def status_attr(session: Session, words: list[str]) -> None:
+    from hashell.grammar.exact_values import require_exact_pair
+
     name, verb, attribute = words[0], words[1], words[2]
     if verb == "show":
         values = session.run(session.cluster().attributes(attribute))
@@ -300,6 +295,9 @@ def status_attr(session: Session, words: list[str]) -> None:
     if (verb == "set" and len(words) == 4) or verb == "delete":
         value = words[3] if verb == "set" else None
         refuse_mask(attribute, value or "")
+        if value is not None:
+            attribute, value, notes = require_exact_pair("nodes", "instance_attributes", attribute, value)
+            session.tell(*notes)
         # The attribute manager would store a value even for a nonexistent node.
         known = session.cib().node_names() if value is not None else [name]
         if name.lower() not in map(str.lower, known):

@@ -29,6 +29,7 @@ from hashell.grammar.edit import objects
 from hashell.grammar.edit.legacy_syntax import preserve_stored
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import object_error, object_id
+from hashell.grammar.exact_values import judge_values, rewrite_values
 from hashell.grammar.syntax_tree import Statement, keyword_of
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import MergeConflict, merge
@@ -289,8 +290,10 @@ class Draft:
         Only the objects that the statements change are validated.
         """
         trial, _, _ = self._try_statements(self._statements(text), instead, written)
+        rewrite_values(self.config.root, trial)
         touched = [trial.find(name) for name, mark in differences(self.config, trial).items() if mark != GONE]
         found = check(trial, [element for element in touched if element is not None])
+        found += judge_values(self.config.root, trial.root)
         return trial.root, _sort_findings([*found, *check_fencing_loss(self.config, trial)])
 
     # -- the cluster ---------------------------------------------------------------------------------------

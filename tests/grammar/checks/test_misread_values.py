@@ -1,13 +1,12 @@
-"""Warnings about values that the cluster reads only in part, wherever they are in the configuration."""
+"""Values that the cluster reads only in part, wherever they are in the configuration."""
 
 from __future__ import annotations
 
 import pytest
 from lxml import etree
 
-from hashell.grammar.checks.objects import check_objects
-from hashell.grammar.configuration import Configuration
-from hashell.model.diagnostics import Severity
+from hashell.grammar.editable_cib import Cib
+from hashell.grammar.exact_values import list_misread_values, rewrite_values
 
 RESOURCE = '<resources><primitive id="r" class="{}" provider="pacemaker" type="remote">{{}}</primitive></resources>'
 OCF, DEVICE = RESOURCE.format("ocf"), RESOURCE.format("stonith")
@@ -21,13 +20,14 @@ def pairs(tag: str, name: str, value: str = "VALUE") -> str:
     return f'<{tag} id="s"><nvpair id="p" name="{name}" value="{value}"/></{tag}>'
 
 
+def build_cib(section: str, value: str, status: str = "") -> etree._Element:
+    configuration = section.replace("VALUE", value)
+    return etree.fromstring(f"<cib><configuration>{configuration}</configuration><status>{status}</status></cib>")
+
+
 def list_warnings(section: str, value: str, status: str = "") -> list[str]:
-    """Return the warnings of a commit that mention the value."""
-    xml = f"<cib><configuration>{section.replace('VALUE', value)}</configuration><status>{status}</status></cib>"
-    config = Configuration(etree.fromstring(xml))
-    found = [each for each in check_objects(config, config.objects()) if f"'{value}'" in each.text()]
-    assert all(each.severity is Severity.WARNING for each in found)
-    return [each.text() for each in found]
+    """Return the warnings about the stored value."""
+    return [each.text() for each in list_misread_values(build_cib(section, value, status))]
 
 
 @pytest.mark.parametrize(
@@ -43,9 +43,14 @@ def list_warnings(section: str, value: str, status: str = "") -> list[str]:
         (DEVICE.format(pairs("instance_attributes", "pcmk_off_retries")), "3", "3x"),
         (DEVICE.format(pairs("instance_attributes", "hashell_device_kind")), "Hypervisor", "hypervisr"),
         (DEVICE.format(pairs("instance_attributes", "pcmk_delay_base", "n1:5;n2:VALUE")), "1s", "500ms"),
-        (f"<crm_config>{pairs('cluster_property_set', 'fencing-watchdog-timeout')}</crm_config>", "-1", "1m30s"),
+        (f"<crm_config>{pairs('cluster_property_set', 'stonith-watchdog-timeout')}</crm_config>", "-1", "1m30s"),
         (f"<crm_config>{pairs('cluster_property_set', 'batch-limit')}</crm_config>", "1000", "1,000"),
         (f"<crm_config>{pairs('cluster_property_set', 'load-threshold')}</crm_config>", "80%", "0.8"),
+        (DEVICE.format(pairs("instance_attributes", "pcmk_host_map")), "n1:1,2;n2:3", "n1:1,n2:2"),
+        (DEVICE.format(pairs("instance_attributes", "pcmk_host_check")), "status", "static"),
+        (NODE.format(pairs("utilization", "memory")), "2147483647", "17179869184"),
+        (NODE.format(pairs("instance_attributes", "#health-disk")), "red", "purple"),
+        (RULE.format('<date_expression id="e"><date_spec id="d" weekdays="VALUE"/></date_expression>'), "-5", "0-4"),
         (f"<op_defaults>{pairs('meta_attributes', 'timeout')}</op_defaults>", "90s", "1m30s"),
         (f"<rsc_defaults>{pairs('meta_attributes', 'failure-timeout')}</rsc_defaults>", "90m", "1h30m"),
         (f'<alerts><alert id="a" path="/a">{pairs("meta_attributes", "timeout")}</alert></alerts>', "5s", "long"),
@@ -62,6 +67,20 @@ def list_warnings(section: str, value: str, status: str = "") -> list[str]:
 def test_misread_value_gives_one_warning(section: str, good: str, bad: str) -> None:
     assert list_warnings(section, good) == []
     assert len(list_warnings(section, bad)) == 1
+
+
+@pytest.mark.parametrize(
+    ("section", "written", "exact"),
+    [
+        (DEVICE.format(pairs("instance_attributes", "pcmk_delay_base")), "n1=5 n2:1m30s", "n1:5;n2:90s"),
+        (DEVICE.format(pairs("instance_attributes", "pcmk_off_timeout")), "PT2M", "120s"),
+        (DATE, "2027-03-06 22:00 UTC", "2027-03-06 22:00Z"),
+    ],
+)
+def test_new_value_is_rewritten(section: str, written: str, exact: str) -> None:
+    cib = Cib(build_cib(section, written))
+    assert not rewrite_values(etree.Element("cib"), cib)
+    assert etree.tostring(cib.root) == etree.tostring(build_cib(section, exact))
 
 
 def node(name: str, attribute: str = "", value: str = "", flags: str = "") -> str:
@@ -84,22 +103,6 @@ def node(name: str, attribute: str = "", value: str = "", flags: str = "") -> st
 def test_offset_without_a_space_gives_a_warning_while_an_older_node_can_become_dc(peer: str, is_older: bool) -> None:
     status = node("local", "#hashell-version", "1.4.1") + peer
     found = list_warnings(DATE, "2027-03-06T22:00:00-08:00", status)
-    assert ["peer" in text for text in found] == [True] * is_older
+    assert len(found) == is_older
     for portable in ("2027-03-06T22:00:00 -08:00", "2027-03-06T22:00:00Z", "2027-03-06"):
         assert list_warnings(DATE, portable, status) == []
-
-
-@pytest.mark.parametrize(
-    ("command", "good", "bad"),
-    [
-        ("resource meta web set failure-timeout", "90s", "1m30s"),
-        ("resource utilization web set memory", "4096", "4G"),
-        ("apply web.crm --timeout", "90s", "1m30s"),
-        ("simulate -x cib.xml --set-datetime", "2027-03-06T22:00:00-08:00", "2027-03-06T22:00:00PST"),
-    ],
-)
-def test_command_warns_of_a_value_that_it_reads_in_part(hashell, cib_file, command: str, good: str, bad: str) -> None:
-    cib_file.with_name("web.crm").write_text("primitive web ocf:pacemaker:Dummy\n")
-    assert hashell("apply", "web.crm").code == 0
-    results = {value: hashell(*command.split(), value) for value in (good, bad)}
-    assert [(result.code, f"'{value}'" in result.err) for value, result in results.items()] == [(0, False), (0, True)]

@@ -10,6 +10,7 @@ from hashell.grammar.checks.objects import check
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
+from hashell.grammar.exact_values import judge_values, rewrite_values
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.agent_metadata import Action
 
@@ -70,8 +71,11 @@ class Agents:
 
 def findings(text: str, schema: str = "pacemaker-4.0", agents: Agents | None = None) -> list[str]:
     config = Configuration(etree.fromstring(CIB.format(schema=schema)), agents or Agents(), PARSER)
+    before = config.root
     apply_statements(config, PARSER.parse_text(text).check(), Mode.UPDATE)
+    rewrite_values(before, config)
     errors, warnings = find_schema_errors(config)
+    errors += judge_values(before, config.root)
     return [str(d) for d in (*errors, *warnings, *check(config, config.objects()))]
 
 
@@ -106,8 +110,8 @@ def test_clean_configuration_has_no_findings() -> None:
         ("meta is-managed=hm", "error: p: is-managed cannot be 'hm'"),
         ("meta migration-threshold=few", "error: p: migration-threshold cannot be 'few'"),
         (
-            "meta resource-stickiness=inf",
-            "error: p: resource-stickiness cannot be 'inf' (expected an integer or INFINITY",
+            "meta resource-stickiness=high",
+            "error: p: resource-stickiness cannot be 'high' (expected an integer or INFINITY",
         ),
         ("meta failure-timeout=never", "error: p: failure-timeout cannot be 'never'"),
         ("meta fencing-lease=auto", "error: p: fencing-lease cannot be 'auto'"),
@@ -158,7 +162,7 @@ def test_invalid_values_in_defaults_and_containers_are_reported() -> None:
         ("primitive p Thing params ip=1 op start timeout=1s", "warning: p: timeout too short for start 1s"),
         (
             "primitive p Thing params ip=1 op monitor interval=1s timout=30",
-            "'timout' of its monitor operation (did you mean 'timeout'?)",
+            "'timout' is ignored (did you mean 'timeout'?)",
         ),
         ("primitive p Thing params ip=1 op monitor timeout=30s", "error: p: the monitor operation has no interval"),
         ("primitive p Thing params ip=1 op monitor interval=1s timeout=20s on-fail=maybe", "on-fail cannot be 'maybe'"),
@@ -173,8 +177,8 @@ def test_invalid_values_in_defaults_and_containers_are_reported() -> None:
         ),
         ("location l /x(/ 1: node1", "not a valid regular expression"),
         ("property stonith-enabled=true", "no fencing device"),
-        ("property no-quorum-policy=maybe", "invalid value 'maybe' for no-quorum-policy"),
-        ("property fencing-lease=off", "invalid value 'off' for fencing-lease: no would be used"),
+        ("property no-quorum-policy=maybe", "no-quorum-policy cannot be 'maybe'"),
+        ("property fencing-lease=off", "fencing-lease cannot be 'off'"),
         ("primitive p Thing params ip=1\nfencing_topology node1: p", "p not a stonith resource"),
         ("primitive p IPadr2", "installed here (did you mean 'ocf:heartbeat:IPaddr2'?)"),
         ("primitive p fence_acp", "installed here (did you mean 'stonith:fence_apc'?)"),

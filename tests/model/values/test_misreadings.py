@@ -71,6 +71,19 @@ def test_other_value_is_reported_with_the_clusters_reading(kind: str, text: str,
     assert getattr(misreadings, f"check_{kind}")(text).reading == reading
 
 
+@pytest.mark.parametrize(
+    ("text", "exact"),
+    [
+        *[("1m30s", "90s"), ("1h 30min", "5400s"), ("1.5min", "90s"), ("0.5s", "500ms"), ("2d", "172800s")],
+        *[("P2D", "172800s"), ("P1W", "604800s"), ("P1DT1M", "86460s"), ("pt5s", "5s"), ("5 milliseconds", "5ms")],
+        *[(text, "") for text in ("1month", "P1M", "P1Y", "1m30", "30s1m", "1,5s", "0.0001s", "P60D", "-5", "P", "")],
+    ],
+)
+def test_duration_with_one_meaning_has_an_exact_spelling(text: str, exact: str) -> None:
+    assert misreadings.check_interval(text).exact == exact
+    assert not exact or misreadings.check_interval(exact) is None
+
+
 @given(st.datetimes(datetime.datetime(1971, 1, 1)), st.integers(-1439, 1439), st.sampled_from("T "))
 def test_date_from_python_is_read_exactly(local: datetime.datetime, minutes: int, separator: str) -> None:
     date = local.replace(tzinfo=datetime.timezone(datetime.timedelta(minutes=minutes)))

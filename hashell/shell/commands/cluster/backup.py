@@ -115,6 +115,7 @@ def _restore_running(session: Session, found: Backup) -> ExitCode:
     session.drop_workspace()
     try:
         space = session.workspace
+        space.is_restoring = True
         apply_loaded(session, xml_statements(etree.tostring(found.cib), "cib.xml"), "replace", in_order=True)
         with space.change():
             write_revoked(space.config.root, revoked)

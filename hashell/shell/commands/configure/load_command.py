@@ -18,6 +18,7 @@ from hashell.grammar.edit import objects
 from hashell.grammar.edit.legacy_syntax import convert_legacy
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib, object_id
+from hashell.grammar.exact_values import rewrite_values
 from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
@@ -148,6 +149,8 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
             objects.erase(space.config)
         statements = convert_legacy(space.config, statements)  # push must keep the defaults that this adds
         apply_statements(space.config, statements, Mode.UPDATE, previous=before)
+        if not space.is_restoring:
+            rewrite_values(before, space.config)  # first, so that `target_role` counts as a stated target-role
         restore_secrets(space.config, before)  # validation rejects the masks that remain
         if method == "push":
             cib = Cib(space.config.root)

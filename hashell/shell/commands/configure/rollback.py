@@ -102,7 +102,7 @@ def _revert(session: Session, changes: list[Change], *, plan_only: bool, force: 
         )
     _, known = space.findings(everything=True)
     advice = advise_restoring(space.config.root, before)
-    space.config.root = before
+    space.config.root, space.is_restoring = before, True
     is_in_effect = space.pending
     space.keep_records()
     committed = False

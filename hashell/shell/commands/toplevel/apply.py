@@ -13,8 +13,7 @@ from hashell.authoring.object_diff import changed_lines
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.model.diagnostics import HashellError, Place
 from hashell.model.exit_codes import ExitCode
-from hashell.model.values.durations import milliseconds
-from hashell.model.values.misreadings import check_timeout
+from hashell.model.values.misreadings import exact_milliseconds
 from hashell.operations.apply import check_disruption_names
 from hashell.operations.caller import Caller
 from hashell.operations.errors import with_exit_code
@@ -94,7 +93,7 @@ def _run(session: Session, words: Arguments) -> api.Result:
 def _choose_timeout(session: Session, words: Arguments) -> float | None:
     if not words.has("--timeout"):
         return None if session.options.wait or words.has("--wait") else 0
-    timeout = milliseconds(words.get("--timeout")) or 0
+    timeout = exact_milliseconds(words.get("--timeout")) or 0
     if timeout <= 0:
         error = failed(
             f"invalid --timeout value '{words.get('--timeout')}'",
@@ -102,8 +101,6 @@ def _choose_timeout(session: Session, words: Arguments) -> float | None:
             reason="invalid-value",
         )
         raise with_exit_code(error, ExitCode.USAGE)
-    if misread := check_timeout(words.get("--timeout")):
-        session.tell(Warned(message=misread.describe("--timeout", words.get("--timeout")), hint=misread.hint))
     return timeout / 1000
 
 

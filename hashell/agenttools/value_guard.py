@@ -1,0 +1,117 @@
+"""Rewrites or refuses the values that the cluster would misread, for the tools that change the configuration.
+
+A call from a resource agent is never examined: a refusal could fail its operation, and the imports would slow it down.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from copy import deepcopy
+from typing import TYPE_CHECKING
+
+from lxml import etree
+from lxml.etree import _Element as Element
+
+from hashell.agenttools.errors import ToolError
+from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.exit_codes import ExitCode
+
+if TYPE_CHECKING:
+    from hashell.grammar.editable_cib import Cib
+
+
+def guard_pair(section: str, tag: str, name: str, value: str) -> tuple[str, str]:
+    """Return the name and value to store for one attribute or option. Raises ToolError."""
+    if _is_agent() or value.startswith(("value++", "value+=")):
+        return name, value
+    from hashell.grammar.exact_values import require_exact_pair
+
+    with _refusing():
+        name, value, notes = require_exact_pair("nodes" if section == "status" else section, tag, name, value)
+    _print_notes(notes)
+    return name, value
+
+
+@contextmanager
+def guard_edit(cib: Cib) -> Iterator[None]:
+    """Rewrite the values that a `with` block gives a CIB. Raises ToolError."""
+    if _is_agent():
+        yield
+        return
+    from hashell.grammar.exact_values import require_exact_values
+
+    before = deepcopy(cib.root)
+    yield
+    told = len(cib.notes)
+    with _refusing():
+        require_exact_values(before, cib)
+    _print_notes(cib.notes[told:])
+
+
+def guard_request(
+    before: Element, after: Element, data: Element | None, repeat: Callable[[], Element | None]
+) -> Element:
+    """Rewrite the values in the XML `data` of a request that turns the CIB `before` into `after`. Raises ToolError.
+
+    `repeat` executes the request again, and returns the resulting CIB or None. Return the CIB that the request now
+    produces. If the request cannot express the rewrite, as with a patch that has a digest, it is refused.
+    """
+    if _is_agent():
+        return after
+    from hashell.grammar.editable_cib import Cib
+    from hashell.grammar.exact_values import MisreadValue, judge_values, require_exact_values
+    from hashell.model.cib.merge import are_elements_equal
+
+    wanted = Cib(deepcopy(after))
+    parts = {(part.tag, part.get("id")): part for part in wanted.configuration.iterfind(".//*[@id]")}
+    written = {part: dict(part.attrib) for part in parts.values()}
+    with _refusing():
+        require_exact_values(before, wanted)
+    if not wanted.notes:
+        return after
+    for given in [] if data is None else list(data.iter(etree.Element)):
+        if (part := parts.get((given.tag, given.get("id")))) is not None:
+            _repeat_rewrite(given, part, written, wanted.root)
+    result = repeat()
+    if result is not None and are_elements_equal(result.find("configuration"), wanted.configuration):
+        _print_notes(wanted.notes)
+        return result
+    errors = [each for each in judge_values(before, after) if isinstance(each, MisreadValue)]
+    raise _build_error(errors or wanted.notes)
+
+
+def _repeat_rewrite(given: Element, part: Element, written: dict[Element, dict[str, str]], root: Element) -> None:
+    """Change the element `given` of a request as its counterpart `part` in the CIB `root` was rewritten."""
+    parent = given.getparent()
+    if root not in part.iterancestors():
+        if parent is not None:
+            parent.remove(given)
+        return
+    for name in written[part].keys() - part.attrib.keys():
+        given.attrib.pop(name, "")
+    given.attrib.update({name: value for name, value in part.items() if written[part].get(name) != value})
+    given.extend(deepcopy(pair) for pair in part.iterfind("nvpair[@id]") if pair not in written)
+
+
+def _is_agent() -> bool:
+    return bool(os.environ.get("OCF_RESOURCE_INSTANCE"))
+
+
+@contextmanager
+def _refusing() -> Iterator[None]:
+    try:
+        yield
+    except HashellError as error:
+        raise _build_error(error.diagnostics) from None
+
+
+def _build_error(found: Iterable[Diagnostic]) -> ToolError:
+    return ToolError("\n".join(map(str, found)), ExitCode.CONFIG)
+
+
+def _print_notes(notes: Iterable[Diagnostic]) -> None:
+    for note in notes:
+        print(note, file=sys.stderr)

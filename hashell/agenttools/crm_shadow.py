@@ -7,7 +7,10 @@ import asyncio
 import os
 import shlex
 import subprocess
+import sys
 from collections.abc import Iterator
+from contextlib import suppress
+from copy import deepcopy
 from pathlib import Path
 
 from lxml import etree
@@ -26,6 +29,7 @@ from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
+from hashell.operations.shadows import base_path, keep_later_state, read_base, record_base
 from hashell.settings import NodeSettings
 
 _TOOL = "crm_shadow"
@@ -81,9 +85,10 @@ def run(settings: NodeSettings, words: list[str]) -> int:
                 _read(path)
                 _enter(name, given, out)
             case "commit":
-                asyncio.run(_commit(settings, _read(path), whole=given.all))
+                asyncio.run(_commit(settings, path, whole=given.all))
             case "delete":
                 path.unlink(missing_ok=True)
+                _record_base(path, None)
                 if name == active:
                     _instruct(out, "Leave the deleted shadow CIB with:\n\tunset CIB_shadow")
             case "edit":
@@ -118,18 +123,32 @@ def _create(settings: NodeSettings, path: Path, given: argparse.Namespace, out: 
         write_atomically(path, pretty(cib), mode=0o600)
     except OSError as error:
         raise ToolError(f"cannot write {path}: {error.strerror}", ExitCode.CANTCREAT) from None
+    _record_base(path, None if is_empty else cib)
     if is_empty:
         out.print(f"Created new {given.validate_with} configuration")
 
 
-async def _commit(settings: NodeSettings, shadow: etree._Element, *, whole: bool) -> None:
+def _record_base(path: Path, live: etree._Element | None) -> None:
+    try:
+        record_base(path, live)
+    except OSError as error:
+        raise ToolError(f"cannot write {base_path(path)}: {error.strerror}", ExitCode.CANTCREAT) from None
+
+
+async def _commit(settings: NodeSettings, path: Path, *, whole: bool) -> None:
+    shadow = _read(path)
+    stored = deepcopy(shadow)
     section = None if whole else "configuration"
     data = shadow if whole else shadow.find("configuration")
     if shadow.tag != "cib" or data is None:
         raise ToolError("the shadow CIB has no configuration; --reset restores it", ExitCode.CONFIG)
     async with open_cib(settings, _TOOL, source=select_base_source(settings)) as cib:
+        for message in keep_later_state(shadow, read_base(path), await query_all(cib)):
+            print(message, file=sys.stderr)
         await validate_request(cib, "cib_replace", section, data)
         await cib.call("cib_replace", section=section, data=data)
+    with suppress(ToolError):  # the directory may be another user's
+        _record_base(path, stored)
 
 
 def _instruct(out: Output, text: str) -> None:

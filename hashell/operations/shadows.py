@@ -1,21 +1,24 @@
-"""Relates a shadow CIB to the live CIB: the status for its plans, and the live changes that its commit reverts."""
+"""Relates a shadow CIB to the live CIB: the status for its plans, and the live changes made since it was copied."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from copy import deepcopy
 from fnmatch import fnmatchcase
 from pathlib import Path
 
 from lxml.etree import _Element as Element
 
+from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import Warned
 from hashell.client.factory import fetch_cib
 from hashell.client.sources import FileSource, find_shadow, find_source
 from hashell.grammar.syntax_tree import RESOURCES, attributes, iter_own_elements, keyword_of
 from hashell.model.cib.merge import merge
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import HIDDEN
+from hashell.model.text.xml_format import pretty
 from hashell.operations.context import Context
 
 _MEMBERS = (*RESOURCES, "resource_ref", "obj_ref", "role")
@@ -31,10 +34,44 @@ def base_path(shadow: Path) -> Path:
     return shadow.with_name(f".{shadow.name}.base")
 
 
+def record_base(shadow: Path, live: Element | None) -> None:
+    """Record the live configuration that a shadow CIB is based on or, with None, that it has none. Raises OSError."""
+    base_path(shadow).unlink(missing_ok=True)
+    if live is not None:
+        base = deepcopy(live)
+        for status in base.iterfind("status"):
+            status.clear()
+        write_atomically(base_path(shadow), pretty(base))
+
+
+def read_base(shadow: Path) -> Element | None:
+    """Return the configuration from which a shadow CIB was copied, or None if that is unknown."""
+    from hashell.status.history.history_files import read_input
+
+    try:
+        return read_input(base_path(shadow))
+    except HashellError:
+        return None
+
+
+def keep_later_state(shadow: Element, base: Element | None, live: Element) -> list[Diagnostic]:
+    """Give a shadow CIB the stops, standbys and other run-time settings made since `base`. Return messages about it."""
+    from hashell.authoring.declarative_config.state_keeping import describe_kept, keep_state
+    from hashell.grammar.editable_cib import Cib
+
+    cib = Cib(shadow)
+    return describe_kept(cib, keep_state(live, cib, base=base, replaces=base is None))
+
+
 def with_later_changes(shadow: Element, base: Element, live: Element) -> Element:
-    """Return a shadow CIB merged with the changes from `base` to `live`, which win every conflict."""
-    conflicts = merge(base, shadow, live).clashes
-    return merge(base, shadow, live, {conflict.owner: False for conflict in conflicts}).root
+    """Return a shadow CIB merged with the changes from `base` to `live`, which win every conflict.
+
+    Run-time settings are left to `keep_later_state`.
+    """
+    origin = deepcopy(base)
+    keep_later_state(origin, base, live)
+    conflicts = merge(origin, shadow, live).clashes
+    return merge(origin, shadow, live, {conflict.owner: False for conflict in conflicts}).root
 
 
 def describe_changes(before: Element, after: Element, hidden: Collection[str] = ()) -> list[str]:
@@ -42,7 +79,7 @@ def describe_changes(before: Element, after: Element, hidden: Collection[str] = 
 
     Secrets are redacted. `hidden` has globs for the names of further values to redact.
     """
-    from hashell.authoring.declarative_config.comparison import index_objects
+    from hashell.authoring.declarative_config.comparison import compute_signature, index_objects
     from hashell.authoring.declarative_config.secret_masking import build_masked_copy
     from hashell.grammar.configuration import Configuration
     from hashell.operations.plans import list_changes
@@ -55,8 +92,12 @@ def describe_changes(before: Element, after: Element, hidden: Collection[str] = 
     described = []
     for change in list_changes(*configs):
         settings = [f"changes the secret {name}" for name in change.secrets]
+        versions = [each.get((change.kind, change.id)) for each in objects]
+        signatures = [compute_signature(each) for each in versions if each is not None]
+        if not settings and len(signatures) == 2 and signatures[0] == signatures[1]:
+            continue  # such as an empty attribute set that a deleted setting has left behind
         if change.action == "update" or change.kind in _SETTING_LISTS:
-            old, new = (_read_settings(each.get((change.kind, change.id))) for each in objects)
+            old, new = map(_read_settings, versions)
             settings += _compare_settings(old, new, hidden)
         details = f" ({', '.join(settings)})" if settings else ""
         described.append(f"{change.action}s {change.kind} {change.id}{details}")

@@ -39,7 +39,7 @@ TOPICS = (
           "A trailing backslash continues a line, and # begins a comment. Quote words that contain spaces with \" "
           "or '. A line may include the level: `resource stop web` at the top level is the same as `resource` "
           "followed by `stop web`. `cd ../resource` and `up` change the level, `ls` lists its commands, and `quit` "
-          "exits. A script continues after a failed line, but ends with a nonzero exit code."),
+          "exits. A script stops at its first error, and its pending changes are discarded."),
     Topic("Completion", "tab completion",
           "Tab completes levels, commands, ids, nodes, agents, parameters and values. `hashell completion bash` (or "
           "zsh, fish) prints a script that adds the same completion to your login shell."),

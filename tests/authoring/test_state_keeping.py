@@ -6,12 +6,16 @@ from pathlib import Path
 
 import pytest
 
+from hashell.agenttools import crm_shadow
+from hashell.operations.shadows import base_path
+from hashell.settings import NodeSettings
 from tests.support.hashellcommand import Hashell
 
 DUMMY = "ocf:pacemaker:Dummy"
 FILE = f"""\
 node 1: node1 attributes rack=1
 node 2: node2
+node 3: node3
 primitive a {DUMMY} op monitor interval=10s
 primitive b {DUMMY} meta priority=1
 primitive c {DUMMY}
@@ -98,3 +102,72 @@ def test_kept_node_attribute_is_named_without_its_value(hashell: Hashell) -> Non
     run(hashell, "node attribute node1 set db_password hunter2")
     result = hashell("configure", "load", "update", "site.crm")
     assert "db_password" in result.out + result.err and "hunter2" not in result.out + result.err
+
+
+EDIT = f"configure primitive added {DUMMY}"
+
+
+@pytest.mark.parametrize("has_base", [True, False])
+def test_shadow_commit_keeps_later_operations(hashell: Hashell, has_base: bool) -> None:
+    run(hashell, "cib new trial", f"-c trial {EDIT}")
+    if not has_base:
+        base_path(Path("shadow.trial")).unlink()
+    expected = run(hashell, *(f"-y {each}" for each in OPERATIONS))
+    run(hashell, "cib commit trial", "cib commit trial")
+    assert run(hashell, "configure delete added") == expected
+
+
+@pytest.mark.parametrize(
+    ("earlier", "later"),
+    [
+        ("resource start g", "resource stop g"),
+        ("resource stop g", "resource start g"),
+        ("resource start a", "resource stop g"),
+        ("node online node1", "node standby node1"),
+        ("maintenance on", "maintenance off"),
+        ("resource ban g node1", "resource clear g"),
+        ("resource move g node1 --keep", "resource move g node2 --keep"),
+    ],
+)
+def test_value_that_a_shadow_has_only_copied_is_not_stated(hashell: Hashell, earlier: str, later: str) -> None:
+    expected = run(hashell, f"-y {earlier}", "cib new trial", f"-c trial {EDIT}", f"-y {later}")
+    assert run(hashell, "cib commit trial", "configure delete added") == expected
+
+
+def test_shadow_changes_the_settings_that_were_changed_in_it(hashell: Hashell) -> None:
+    run(hashell, "maintenance on", "resource ban g node1", "cib new trial", "resource stop cl")
+    run(hashell, *(f"-y -c trial {each}" for each in ("maintenance off", "resource clear g", "resource start cl")))
+    shown = run(hashell, "-y cib commit trial")
+    assert not any(each in shown for each in ("Stopped", "cli-ban", "maintenance-mode=true"))
+
+
+def test_shadow_overrides_a_later_stop_without_a_question(hashell: Hashell) -> None:
+    run(hashell, "cib new trial", "resource stop cl", "-c trial resource start cl")
+    assert "Stopped" not in run(hashell, "cib commit trial")
+
+
+def test_empty_shadow_keeps_the_standby_of_a_member(hashell: Hashell, cib_file: Path) -> None:
+    cib_file.write_text(
+        cib_file.read_text().replace("<status/>", '<status><node_state id="1" uname="node1"/></status>')
+    )
+    run(hashell, "-y node standby node1", "cib new trial empty", f"-F -c trial {EDIT}")
+    assert "standby=on" in run(hashell, "-y cib commit trial")
+
+
+def test_script_reverts_another_later_change_only_with_yes(hashell: Hashell) -> None:
+    expected = run(hashell, "cib new trial", EDIT)
+    assert hashell("cib", "commit", "trial").code and run(hashell) == expected
+    assert "added" not in run(hashell, "-y cib commit trial")
+
+
+@pytest.mark.parametrize("commit", ["crm_shadow --commit trial --force", "hashell cib commit trial"])
+def test_shadow_of_the_bundled_tool_keeps_a_later_stop(hashell: Hashell, commit: str) -> None:
+    def call(line: str) -> int:
+        name, *words = line.split()
+        return hashell(*words).code if name == "hashell" else crm_shadow.run(NodeSettings(), words)
+
+    run(hashell, "resource start g")
+    assert call("crm_shadow --batch --create trial") == 0
+    expected = run(hashell, f"-c trial {EDIT}", "resource stop g")
+    assert call(commit) == 0
+    assert run(hashell, "configure delete added") == expected

@@ -34,11 +34,11 @@ def change_live(hashell: Hashell) -> None:
     assert hashell("configure", "location", "never", "web", "-inf:", "n2").code == 0
 
 
-def test_a_script_is_warned_of_exactly_the_reverted_changes(hashell: Hashell, cib_file: Path) -> None:
+def test_a_script_is_refused_for_exactly_the_reverted_changes(hashell: Hashell, cib_file: Path) -> None:
     change_live(hashell)
     result = hashell("cib", "commit", "trial")
-    assert result.code == 0 and "never" not in cib_file.read_text()
-    assert "location never" in result.err and "node n2" in result.err and "location own" not in result.err
+    assert result.code and "never" in cib_file.read_text()
+    assert "location never" in result.err and "node n2" not in result.err and "location own" not in result.err
 
 
 def test_conflicting_changes_and_deletions_count_as_reverted(hashell: Hashell) -> None:
@@ -77,8 +77,9 @@ def test_the_base_is_private_unlisted_and_deleted_with_the_shadow(hashell: Hashe
     "command, answer, is_committed",
     [
         ("cib list", "n", True),
-        ("node maintenance n2", "n", False),
-        ("node maintenance n2", "y", True),
+        ("node maintenance n2", "n", True),
+        ("configure location never web -inf: n2", "n", False),
+        ("configure location never web -inf: n2", "y", True),
         ("-c trial resource stop web", "n", False),
         ("-c trial -F configure primitive typo ocf:pacemaker:Dummy params stat=1", "n", False),
     ],
@@ -138,8 +139,7 @@ def test_simulate_uses_the_live_status_but_never_stores_it(hashell: Hashell, cib
 @pytest.mark.parametrize(
     ("command", "setting"),
     [
-        ("resource stop web", "primitive web (removes target-role=Stopped)"),
-        ("node maintenance n2", "node n2 (removes maintenance=true)"),
+        ("resource meta web set priority 7", "primitive web (removes priority=7)"),
         ("configure property stonith-enabled=false", "changes stonith-enabled from false to true"),
         ("configure rsc_defaults resource-stickiness=7", "removes resource-stickiness=7"),
         ("configure location own web 7: n1", "location own (changes score from 7 to 5)"),

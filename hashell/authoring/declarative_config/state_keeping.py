@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from typing import NamedTuple, TypeAlias
 
+from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.authoring.declarative_config.comparison import Key, compute_signature
@@ -28,7 +29,7 @@ from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.edit.group_warnings import LostRestriction
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.id_store import IdStore
-from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, detach
+from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, attributes, detach
 from hashell.model.data_records import DRBD_BAN_PREFIX
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.query import CibQuery
@@ -113,7 +114,7 @@ class _Keeper:
         """Copy the run-time settings of nodes, resources and the cluster, and yield them."""
         for key, old in self._live.items():
             new = self._new.get(key)
-            if new is None and old.tag not in _SECTIONS:
+            if new is None and old.tag not in _SECTIONS and not self._is_omitted_member(key):
                 continue
             live, given, copied = map(_read_settings, (old, new, self._copied.get(key)))
             for setting in {**copied, **live}:
@@ -123,8 +124,18 @@ class _Keeper:
                 pairs = live.get(setting) or copied[setting]
                 if not self._is_runtime(pairs[0], old if new is None else new):
                     continue
-                new = self._wanted.section(old.tag) if new is None else new
+                new = self._add_owner(old) if new is None else new
                 yield from self._replace(key, new, given.get(setting, []), live.get(setting, []))
+
+    def _is_omitted_member(self, key: Key) -> bool:
+        """Return whether the input lacks a node that the cluster would add again, without its standby."""
+        states = self._current.iterfind("status/node_state")
+        return key.is_node and self._base is None and any(each.get("uname") == key.name for each in states)
+
+    def _add_owner(self, old: Element) -> Element:
+        if old.tag in _SECTIONS:
+            return self._wanted.section(old.tag)
+        return etree.SubElement(self._wanted.section("nodes"), "node", dict(attributes(old)))
 
     def _is_runtime(self, pair: Element, owner: Element) -> bool:
         block, name = next(pair.iterancestors()), pair.get("name", "")
@@ -138,8 +149,10 @@ class _Keeper:
 
     def _replace(self, key: Key, owner: Element, outdated: list[Element], pairs: list[Element]) -> Iterator[Kept]:
         for pair in outdated:
-            self._ids.discard_tree(pair)
-            detach(pair)
+            block = next(pair.iterancestors())
+            is_last = len(block) == 1 and find_matching_set(self._live[key], block) is None
+            self._ids.discard_tree(block if is_last else pair)
+            detach(block if is_last else pair)
         for pair in pairs:
             block = next(pair.iterancestors())
             if not key.is_node and block.find("rule") is not None and find_matching_set(owner, block) is None:

@@ -25,8 +25,8 @@ def cib_level() -> Level:
                 "use [NAME|live] [withstatus]\n\nwithstatus copies the live status section into the shadow CIB.",
                 switches_cib=True, example="use trial", crmsh="same"),
         Command("commit", "cib.shadow:commit", "apply a shadow CIB to the cluster", (_OPT,),
-                "commit [NAME]\n\nReplaces the whole live configuration. At a terminal, it asks before it reverts "
-                "changes made since\n`new`, interrupts a resource or commits errors. A script is warned.",
+                "commit [NAME]\n\nReplaces the live configuration, but keeps a stop, standby, maintenance or ban made "
+                "since `new`.\nIt asks before it reverts other changes made since then; a script needs -y for that.",
                 changes=True, example="commit trial",
                 crmsh=
                     "better: asks before deleting running resources (use -y in scripts), and never replaces them "

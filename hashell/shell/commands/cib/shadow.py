@@ -27,7 +27,14 @@ from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.operations.commit import Commit, deliver_secrets, needs_secrets, warn_of_unfit_hosts
-from hashell.operations.shadows import base_path, describe_changes, with_later_changes
+from hashell.operations.shadows import (
+    base_path,
+    describe_changes,
+    keep_later_state,
+    read_base,
+    record_base,
+    with_later_changes,
+)
 from hashell.shell.command_results import run_and_wait
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.diagnostics import usage_error
@@ -86,12 +93,9 @@ def _write(path: Path, cib: etree._Element, with_status: bool) -> None:
 
 
 def _record_base(session: Session, path: Path, live: etree._Element | None) -> None:
-    """Record the live configuration that a shadow CIB is based on or, with None, that it has no base."""
     try:
-        base_path(path).unlink(missing_ok=True)
-        if live is not None:
-            _write(base_path(path), copy.deepcopy(live), False)
-    except (OSError, HashellError):
+        record_base(path, live)
+    except OSError:
         session.tell(Warned(message=f"cannot update {base_path(path)}, which `cib commit` uses to find later changes"))
 
 
@@ -202,7 +206,8 @@ def commit(session: Session, words: list[str]) -> ExitCode:
 def _replace_configuration(session: Session, path: Path, wanted: etree._Element) -> None:
     """Commit a shadow CIB with the guards of `configure commit`. Raises HashellError.
 
-    A user at a terminal confirms reverted changes, validation errors and disruptions. A script is only warned.
+    A user at a terminal confirms reverted changes, validation errors and disruptions. A script needs -y to revert a
+    change that is known to be later than the shadow CIB.
     """
     from hashell.authoring.workspace import Workspace
     from hashell.operations.actions import edit_copy
@@ -212,26 +217,29 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     before = space.original.root
     space.config.root = edit_copy(before, _build_replacement(path, wanted))
     space.keep_records()
-    after = space.config.root
+    after, base = space.config.root, read_base(path)
+    session.tell(*keep_later_state(after, base, before))
     _refuse_new_cycles(Cib(before), Cib(after), force=session.options.force)
     refused, found = space.faults()
     findings = [*refused, *found]
     session.tell(*(Warned(message=each.text(), hint=each.remedy()) for each in findings))
     is_invalid = any(each.severity is Severity.ERROR for each in findings)
-    reverts = _warn_of_reverts(session, path, before, after)
+    reverts = _warn_of_reverts(session, path, base, before, after)
     disrupts = show_disruption(session, before, after)
     session.confirm_risks(find_maintenance_risks(before, after), in_scripts=True)
-    asks = session.is_typed and not session.has_agreed and (is_invalid or reverts or disrupts)
+    needs_answer = (is_invalid or reverts or disrupts) if session.is_typed else (reverts and base is not None)
+    asks = needs_answer and not session.has_agreed
     if asks:
         session.confirm("Do you want to commit this")
 
     def edit(cib: Cib) -> None:
+        result = copy.deepcopy(after)
         if not is_same_configuration(before, cib.root):
-            if asks:
-                message = "the live configuration changed while you were asked: nothing was committed"
+            keep_later_state(result, before, cib.root)
+            if asks or (_warn_of_reverts(session, path, before, cib.root, result) and not session.has_agreed):
+                message = "the live configuration changed during this command: nothing was committed"
                 raise failed(message, "repeat the command to see the new effects", reason="plan-changed")
-            _warn_of_reverts(session, path, cib.root, after)
-        _build_replacement(path, after)(cib)
+        _build_replacement(path, result)(cib)
 
     def send() -> None:
         Commit(session, edit).run()
@@ -243,14 +251,14 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     warn_of_unfit_hosts(session, before, after)
 
 
-def _warn_of_reverts(session: Session, path: Path, live: etree._Element, shadow: etree._Element) -> bool:
+def _warn_of_reverts(
+    session: Session, path: Path, base: etree._Element | None, live: etree._Element, shadow: etree._Element
+) -> bool:
     """Warn of the live changes that committing a shadow CIB would revert, and return whether there may be any."""
-    from hashell.status.history.history_files import read_input
-
-    try:
-        kept = with_later_changes(shadow, read_input(base_path(path)), live)
+    if base is not None:
+        kept = with_later_changes(shadow, base, live)
         effect = "the commit reverts changes made since the shadow CIB was copied"
-    except HashellError:
+    else:
         kept = live
         effect = "the shadow CIB has no record of its origin, so the commit may revert later changes"
     changes = describe_changes(kept, keep_records(kept, shadow).root, session.obscure_patterns())

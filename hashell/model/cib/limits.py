@@ -12,9 +12,10 @@ from functools import cache
 from lxml import etree
 
 from hashell.model.cib.version import COUNTERS, CibVersion
+from hashell.model.text.input_limits import MAX_XML_LEVELS
 from hashell.model.values.scalars import integer
 
-LEVELS = 250  # including the CIB root; a message adds up to five more
+LEVELS = MAX_XML_LEVELS  # including the CIB root; a message adds up to five more
 MESSAGE_LEVELS = 256
 TAG_BYTES = 8_000_000
 MESSAGE_BYTES = 500_000

@@ -136,14 +136,14 @@ def parse_document(data: bytes) -> etree._Element:
 
     Raises OSError (InputTooLarge), ValueError or lxml.etree.XMLSyntaxError.
     """
-    from hashell.model.cib.limits import LEVELS, MESSAGE_LEVELS, is_too_deep
-    from hashell.model.text.input_limits import MAX_ELEMENT_ATTRIBUTES, InputTooLarge, check_markup
+    from hashell.model.text.input_limits import MAX_ELEMENT_ATTRIBUTES, MAX_XML_LEVELS, InputTooLarge, check_markup
 
     data = decompress_cib(data)
     check_markup(data)
     root = parse(data)
-    if is_too_deep(root, MESSAGE_LEVELS):  # the validation of a CIB enforces the exact limit
-        raise InputTooLarge(f"{LEVELS} levels of nested elements")
+    # The margin is for a message around a CIB. The validation of the CIB enforces the exact limit.
+    if root.xpath(f"boolean({'*/' * (MAX_XML_LEVELS + 5)}*)"):
+        raise InputTooLarge(f"{MAX_XML_LEVELS} levels of nested elements")
     if root.xpath(f"boolean(descendant-or-self::*/@*[{MAX_ELEMENT_ATTRIBUTES + 1}])"):  # lookups are linear in them
         raise InputTooLarge(f"{MAX_ELEMENT_ATTRIBUTES:,} attributes of an element")
     return root

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import argparse
 import io
+import os
 import shlex
+import stat
 import sys
 from collections.abc import Sequence
 from contextlib import ExitStack, redirect_stdout
@@ -40,7 +42,7 @@ class Output:
     def __enter__(self) -> Self:
         if self._path != "-":
             try:
-                self._redirection.enter_context(open(self._path, "a", encoding="utf-8"))
+                self._redirection.enter_context(open(self._path, "a", encoding="utf-8", opener=_open_private))
             except OSError as error:
                 raise ToolError(f"cannot write {self._path}: {error.strerror}", ExitCode.ERROR) from None
             self._redirection.enter_context(redirect_stdout(self._buffer))
@@ -99,6 +101,18 @@ class Output:
             for message in self._errors:
                 add_text(errors, "error", message)
         sys.stdout.write(format_xml(self.root))
+
+
+def _open_private(path: str, flags: int) -> int:
+    """Open an output file, and give it mode 0600 unless it is a device or pipe: a CIB contains passwords."""
+    handle = os.open(path, flags, 0o600)
+    try:
+        if stat.S_ISREG(os.fstat(handle).st_mode):
+            os.fchmod(handle, 0o600)
+    except OSError:
+        os.close(handle)
+        raise
+    return handle
 
 
 def add_text(parent: etree._Element, tag: str, text: str, /, **attributes: str) -> None:

@@ -81,3 +81,12 @@ def test_unwritable_output_file_prevents_the_change(run: Run) -> None:
     before = run("cibadmin -Q")
     assert run("cibadmin -B --output-to=missing/out")[0] == 1
     assert run("cibadmin -Q") == before
+
+
+@pytest.mark.parametrize("call", ["cibadmin -Q", "crm_diff -o cib.xml -n cib.xml"])
+def test_a_new_or_existing_output_file_is_private(run: Run, call: str) -> None:
+    Path("old").touch()
+    Path("old").chmod(0o644)
+    for name in ("old", "new"):
+        assert run(f"{call} --output-to={name}")[0] == 0
+        assert Path(name).stat().st_mode & 0o777 == 0o600

@@ -5,10 +5,11 @@ from __future__ import annotations
 import argparse
 import os
 
-from hashell.agenttools.cib_access import find_all, is_file_selected, open_cib
+from hashell.agenttools.cib_access import find_all, is_file_selected, open_cib, require_complete
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import query_node
 from hashell.agenttools.options import Options
+from hashell.model.cib.hidden_parts import Hidden
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.durations import parse_interval
@@ -52,6 +53,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         node = await query_node(cib, given.node)
         state = f"/cib/status/node_state[@id={xpath_literal(node.id)}]"
         pairs = await find_all(cib, f"{state}/transient_attributes/instance_attributes/nvpair")
+        require_complete(cib, f"the fail count of {given.resource}", Hidden.STATE)
     name = f"fail-count-{given.resource}"
     if given.operation:
         name += f"#{given.operation}_{given.milliseconds}"

@@ -17,6 +17,7 @@ from hashell.agenttools.output import Output
 from hashell.atomicfile import write_atomically
 from hashell.client.factory import connect
 from hashell.client.sources import LiveSource
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.durations import milliseconds
@@ -70,7 +71,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
 
         if seconds <= 0:
             raise ToolError("--interval must be a positive duration, such as 5s")
-        watch(given, lambda: _render(settings, given, words), seconds)
+        watch(given, lambda: _render(_read_facts(settings, given, words), given), seconds)
         return ExitCode.OK
     if not given.daemonize:
         return _write_once(settings, given, words)
@@ -101,18 +102,24 @@ async def _gather(settings: NodeSettings, given: argparse.Namespace, request: st
         return await gather(cluster, given.display, request)
 
 
-def _render(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> str:
+def _read_facts(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> Facts:
     given.display = _select_display(given)  # keys change the options in the interactive mode
-    facts = asyncio.run(_gather(settings, given, " ".join(["crm_mon", *words])))
+    return asyncio.run(_gather(settings, given, " ".join(["crm_mon", *words])))
+
+
+def _render(facts: Facts, given: argparse.Namespace) -> str:
     return "" if given.output_as == "none" else filtered_report(facts, given, given.output_as)
 
 
 def _write_status(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> None:
-    text = _render(settings, given, words)
+    facts = _read_facts(settings, given, words)
+    text = _render(facts, given)
     if given.output_to and given.output_to != "-":
-        write_atomically(Path(given.output_to), text, mode=0o644)
+        # A web server reads the HTML. Any other file keeps its mode, or is private if it is new.
+        write_atomically(Path(given.output_to), text, mode=0o644 if given.output_as == "html" else None)
     else:
         sys.stdout.write(text)
+    require_visible(facts.cib, "the cluster's status")
 
 
 def _write_once(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> int:

@@ -11,6 +11,7 @@ from hashell.agenttools.options import Options
 from hashell.client.factory import connect, fetch_cib
 from hashell.client.sources import LiveSource
 from hashell.model.cib.document import CallOption
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.settings import NodeSettings
@@ -85,6 +86,7 @@ async def _remove(settings: NodeSettings, name: str) -> None:
 async def _nodes(settings: NodeSettings) -> list[tuple[str, str, str]]:
     """Return (id, name, "member" or "lost") for each cluster node."""
     cib = await fetch_cib(LiveSource(settings))
+    require_visible(cib, "the membership")
     present = {
         state.get("id")
         for state in cib.iterfind("status/node_state")

@@ -13,11 +13,12 @@ import time
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, query_all
+from hashell.agenttools.cib_access import CibAccess, find_all, open_cib, query_marked, require_complete
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
 from hashell.model.cib.document import CallOption, Rc, attributes
+from hashell.model.cib.hidden_parts import Hidden
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import integer_of, is_true
@@ -57,7 +58,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
         help="new value of the ticket attribute named by -S",
     )
     options.value("-D", "--delete-attr", text="remove this attribute from the ticket")
-    options.switch("-f", "--force", text="confirm that no other site holds the ticket; a grant warns without this")
+    options.switch("-f", "--force", text="confirm a grant, a revocation, or the cleanup of a granted ticket")
     options.switch("--revoke-expired", text="revoke all expired tickets")
     options.add_output()
     given = options.parse(words)
@@ -112,7 +113,7 @@ async def _perform(client: CibAccess, given: argparse.Namespace, out: Output) ->
         from hashell.agenttools.ticket_queries import show_constraints, show_tickets  # booth never needs these
 
         show = show_constraints if given.command == "constraints" else show_tickets
-        show(await query_all(client), given, out)
+        show(await query_marked(client), given, out)
     elif given.command == "get-attr":
         await _show_attribute(client, given, out)
     elif given.command == "cleanup":
@@ -125,8 +126,28 @@ def _build_xpath(ticket: str | None) -> str:
     return f"/cib/status/tickets/ticket_state[@id='{ticket}']" if ticket else "/cib/status/tickets"
 
 
+async def _find_states(client: CibAccess, ticket: str | None) -> list[etree._Element]:
+    """Return the state of a ticket, or the section with all states. Raises HashellError if ACLs may hide it."""
+    states = await find_all(client, _build_xpath(ticket))
+    if not (ticket and states and len(states[0].attrib) > 1):
+        require_complete(client, "the state of the ticket", Hidden.STATE)
+    return states
+
+
+def _describe_risk(ticket: str, *, is_grant: bool) -> str:
+    if is_grant:
+        return (
+            f"nothing was changed: if another site holds {ticket} too, its resources run twice; "
+            "make sure that no other site holds it, then add --force"
+        )
+    return (
+        f"nothing was changed: revoking {ticket} applies its loss-policy, which can fence nodes; "
+        "stop its resources with --standby first, then add --force"
+    )
+
+
 async def _show_attribute(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
-    states = await find_all(client, _build_xpath(given.ticket))
+    states = await _find_states(client, given.ticket)
     value = attributes(states[0]).get(given.operand, given.default) if states else given.default
     if value is None:
         raise ToolError(f"ticket {given.ticket} has no attribute {given.operand}", ExitCode.NOSUCH)
@@ -137,7 +158,7 @@ async def _show_attribute(client: CibAccess, given: argparse.Namespace, out: Out
 
 async def _clean_up(client: CibAccess, given: argparse.Namespace, out: Output) -> None:
     place = _build_xpath(given.ticket)
-    states = await find_all(client, place)
+    states = [] if given.force else await _find_states(client, given.ticket)
     if not states and not given.force:
         raise CibError("cib_query", Rc.ENXIO)
     if not given.force and is_true(states[0].get("granted")):
@@ -158,19 +179,16 @@ async def _use_state(client: CibAccess, given: argparse.Namespace, out: Output) 
         values["last-granted"] = f"{time.time():.0f}"
     if given.standby or given.activate:
         values["standby"] = "true" if given.standby else "false"
+    if ("granted" in values or given.delete_attr == "granted") and not given.force:
+        raise ToolError(_describe_risk(given.ticket, is_grant=is_true(values.get("granted"))), ExitCode.UNSAFE)
     if values:
         await _modify(client, given.ticket, values)
-        if is_true(values.get("granted")) and not given.force:
-            print(
-                f"crm_ticket: warning: granted {given.ticket} without checking the other sites; if one holds it too, "
-                "its resources run twice. Check them first, and confirm that with --force",
-                file=sys.stderr,
-            )
         return
     place = _build_xpath(given.ticket)
-    state = await client.call("cib_query", section=place, options=CallOption.XPATH)
-    if state is None:
+    states = await _find_states(client, given.ticket)
+    if not states:
         raise CibError("cib_query", Rc.ENXIO)
+    state = states[0]
     if given.delete_attr:
         state.attrib.pop(given.delete_attr, "")
         await client.call("cib_replace", section=place, data=state, options=CallOption.XPATH)

@@ -14,6 +14,7 @@ from hashell.agenttools.output import Output
 from hashell.agenttools.xml_io import read_xml
 from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import ensure_section
+from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.diagnostics import Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.schema import find_cib_problems
@@ -59,7 +60,9 @@ async def _read_input(settings: NodeSettings, given: argparse.Namespace) -> etre
     if not given.command:
         raise ToolError("no input: use --live-check, --xml-file, --xml-text or --xml-pipe", ExitCode.ERROR)
     if given.command == "live-check":
-        return await read_cib(settings, "crm_verify")
+        cib = await read_cib(settings, "crm_verify")
+        require_visible(cib, "the validity of the configuration", Hidden.SETTINGS)
+        return cib
     if given.command == "xml-text":
         return read_xml(text=given.operand, code=ExitCode.CONFIG)
     return read_xml(file=given.operand, code=ExitCode.CONFIG)

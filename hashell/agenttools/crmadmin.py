@@ -12,6 +12,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.node_lookup import list_nodes
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.output import Output
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
@@ -77,6 +78,7 @@ async def _print_controller(settings: NodeSettings, given: argparse.Namespace, o
 
 
 def _print_nodes(cib: etree._Element, given: argparse.Namespace, out: Output) -> None:
+    require_visible(cib, "the list of nodes")
     kinds = {node.name: node.kind.value for part in cib.iterfind("configuration") for node in remote_nodes(part)}
     parent = out.add("nodes")
     nodes = list_nodes(cib)

@@ -8,8 +8,9 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, find_all, query_all
+from hashell.agenttools.cib_access import CibAccess, find_all, query_marked
 from hashell.agenttools.errors import ToolError
+from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.exit_codes import ExitCode
 
@@ -57,6 +58,7 @@ def require_node(cib: etree._Element, name: str) -> Node:
     """Find a node in the CIB by name, ignoring case. Raises ToolError if there is no match."""
     node = match_node(list_nodes(cib), name)
     if node is None:
+        require_visible(cib, f"node {name}", Hidden.SETTINGS)
         raise ToolError(f"node '{name}' not found; `crmadmin --nodes` lists the nodes", ExitCode.NOSUCH)
     return node
 
@@ -67,7 +69,7 @@ async def query_node(cib: CibAccess, name: str) -> Node:
     The whole CIB is read only if the `<nodes>` section does not list the node.
     """
     entries = await find_all(cib, "/cib/configuration/nodes/node")
-    return match_node(map(_read_entry, entries), name) or require_node(await query_all(cib), name)
+    return match_node(map(_read_entry, entries), name) or require_node(await query_marked(cib), name)
 
 
 def _read_entry(entry: etree._Element) -> Node:

@@ -9,6 +9,7 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.output import Output
+from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import clamp_epoch, integer
@@ -20,6 +21,7 @@ from hashell.status.listing.failures import format_ctime
 
 def show_tickets(cib: etree._Element, given: argparse.Namespace, out: Output) -> None:
     """Write one ticket or all, including those that only a constraint names."""
+    require_visible(cib, "the state of the tickets")
     facts = facts_of(cib, Display(tickets=True), int(time.time()))
     if given.ticket:
         if given.ticket not in facts.ws.tickets:
@@ -47,6 +49,7 @@ def _format_attribute(name: str, value: str) -> str:
 
 def show_constraints(cib: etree._Element, given: argparse.Namespace, out: Output) -> None:
     """Write the constraints that depend on one ticket or on any."""
+    require_visible(cib, "the list of constraints", Hidden.SETTINGS)
     found = [each for each in cib.iter("rsc_ticket") if given.ticket in (None, each.get("ticket"))]
     if not found:
         raise ToolError(f"no constraint depends on {given.ticket or 'a ticket'}", ExitCode.NOSUCH)

@@ -81,6 +81,7 @@ class LiveCluster(Cluster):
             on_diff=self._changed,
             on_lost=self._gone,
             on_caveat=self._note_caveat,
+            marks_hidden=True,
         )
 
     @classmethod

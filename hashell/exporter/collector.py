@@ -15,6 +15,7 @@ from hashell.client.sources import LiveSource, Source
 from hashell.exporter import drbd, sbd
 from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemaker_families
 from hashell.exporter.programs import find_program
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.facts import gather
 from hashell.status.listing.display import Display
@@ -69,6 +70,7 @@ class ClusterCollector:
     async def _pacemaker(self) -> Iterable[GaugeMetricFamily]:
         async with connect(self._source) as cluster:
             facts = await gather(cluster, _DISPLAY, "hashell exporter")
+        require_visible(facts.cib, "the cluster's status")
         return list(pacemaker_families(facts))
 
     async def _corosync(self) -> Iterable[GaugeMetricFamily]:

@@ -12,6 +12,7 @@ from lxml.etree import _Element as Element
 from hashell.grammar.diagnostics import ChangeNote, NoNode, NoResource, NoSuchObject, ObjectFault
 from hashell.grammar.id_store import IdStore
 from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, keyword_of
+from hashell.model.cib.hidden_parts import Hidden, describe_absence, require_visible
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.cib.sections import parse_schema_version
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -25,9 +26,9 @@ def object_error(message: str, hint: str = "") -> HashellError:
     return HashellError(ObjectFault(message=message, hint=hint))
 
 
-def unknown_node_error(name: str, helps: str) -> HashellError:
+def unknown_node_error(name: str, helps: str, absence: str = "does not exist") -> HashellError:
     """Return a "node does not exist" error with the given hint."""
-    return HashellError(NoNode(node=name, message=f"node {name} does not exist", hint=helps))
+    return HashellError(NoNode(node=name, message=f"node {name} {absence}", hint=helps))
 
 
 def object_id(element: Element) -> str:
@@ -174,6 +175,7 @@ class Cib:
         """Return the object with this name. Raises HashellError(NoSuchObject)."""
         element = self.find(name)
         if element is None:
+            require_visible(self.root, f"object {name}", Hidden.SETTINGS)
             near = closest_match(name, map(object_id, self.objects()))
             raise HashellError(NoSuchObject(name=name, near=near))
         return element
@@ -201,7 +203,7 @@ class Cib:
         if found is not None:
             return found
         if name not in self.node_names():
-            raise unknown_node_error(name, unknown_node_hint(name, self.node_names()))
+            raise unknown_node_error(name, unknown_node_hint(name, self.node_names()), describe_absence(self.root))
         return etree.Element("node", id=name, type="remote", uname=name)
 
     def remote_node(self, name: str) -> RemoteNode | None:
@@ -236,7 +238,7 @@ class Cib:
             known.append(element.get("id", ""))
         near = closest_match(name, known)
         hint = f"did you mean '{near}'?" if near else "`resource status` lists all resources"
-        message = f"resource {name} does not exist" if name.strip() else "the resource name is empty"
+        message = f"resource {name} {describe_absence(self.root)}" if name.strip() else "the resource name is empty"
         raise HashellError(NoResource(message=message, hint=hint))
 
     def expand_tags(self, names: list[str]) -> list[str]:

@@ -242,6 +242,7 @@ _BY_CODE = {
     "H539": "invalid-remote-count",
     "H543": "invalid-tls-priorities",
     "H547": "invalid-port",
+    "H549": "acl-hidden",
     "H601": "invalid-agent-metadata",
     "H603": "no-such-agent",
     "H701": "config-error",

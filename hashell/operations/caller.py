@@ -13,6 +13,7 @@ from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.sources import LiveSource, Source
 from hashell.client.undo.change import Change
 from hashell.model.cib import acl
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.operations.context import Context
@@ -21,7 +22,6 @@ from hashell.operations.errors import Incomplete, Refused, with_exit_code
 from hashell.operations.harm import Risk, RiskNotAccepted, parse_hazards
 from hashell.operations.results import Plan, Result
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
-from hashell.status.dashboard.acl_filter import has_history
 
 
 class Caller(Context):
@@ -109,11 +109,11 @@ class Caller(Context):
         return is_acl_filtered(cib) or bool(user and acl.may_be_filtered(cib, user, unix_groups(user)))
 
     def is_status_hidden(self) -> bool:
-        """Return whether the user is restricted by ACLs and sees no operation history. Raises HashellError.
+        """Return whether ACLs hide part of the state of nodes or resources from the user. Raises HashellError.
 
         To such a user, running resources appear stopped.
         """
-        return self.is_restricted() and not has_history(self.cib().root)
+        return read_hidden(self.cib().root) is Hidden.STATE
 
     def find_change(self, ident: str) -> Change:
         """Return the change that a rollback reverts. Raises HashellError.

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Place, printable
 from hashell.model.secrets import redact_configuration
 from hashell.operations import results
@@ -38,8 +37,6 @@ def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Mess
 
 def convert_board(board: Board) -> results.Status:
     """Convert the internal cluster status to the API's `Status` result."""
-    if board.partial:
-        board = _mark_absences_unknown(board)
     return results.Status(
         name=board.cluster_name,
         dc=board.dc,
@@ -55,21 +52,6 @@ def convert_board(board: Board) -> results.Status:
         problems=tuple(map(_convert_problem, problems_of(board))),
         notices=tuple(map(_convert_problem, notices_of(board))),
     )
-
-
-def _mark_absences_unknown(board: Board) -> Board:
-    """Return a copy of the cluster status with offline nodes and inactive resources marked as unknown.
-
-    For a user restricted by ACLs, a node or resource whose status is hidden looks the same as one that is down.
-    """
-    nodes = (replace(node, state="unknown") if node.state in ("offline", "UNCLEAN") else node for node in board.nodes)
-    resources = (
-        view
-        if view.nodes
-        else replace(view, role="Unknown", hidden_by_acl=True, inactive=False, unseen=False, next_action="")
-        for view in board.resources
-    )
-    return replace(board, nodes=tuple(nodes), resources=tuple(resources))
 
 
 def _convert_resources(board: Board) -> Iterator[results.Resource]:

@@ -11,6 +11,7 @@ from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import has_controller, is_joining
 from hashell.model.query import CibQuery
@@ -100,7 +101,7 @@ def require_stops(before: _Element, after: _Element) -> list[str]:
     """Return the resources to stop before a change deletes them. Raises HashellError if they would not stop."""
     from hashell.status.dashboard.board_builder import build_board
 
-    if is_acl_filtered(before):
+    if is_acl_filtered(before) or read_hidden(before) is Hidden.STATE:
         message = "cannot delete safely: ACLs hide part of the cluster, so a running resource may appear stopped"
         raise failed(message, "stop the resource, then use `configure delete`", reason="permission-denied")
     names = list_stops_before_deletion(build_board(before), before, after)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from lxml.etree import _Element
+
 from hashell.client.dc_waits import read_waits
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencing.history import FencingEvent
@@ -11,11 +13,14 @@ from hashell.client.sources import FileSource, LiveSource
 from hashell.client.storage_errors import describe_storage_problems
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
+from hashell.model.cib.hidden_parts import Hidden, read_hidden, require_visible
+from hashell.model.values.ids import base_name
 from hashell.operations.context import Context
 from hashell.operations.fencing import ask_fencing_history
 from hashell.operations.node_loss import read_votes
 from hashell.operations.shadows import with_live_status
 from hashell.status.dashboard.acl_filter import is_partial
+from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.history.live_records import hosts_with_records
 from hashell.status.history.replay import replay_of
@@ -40,6 +45,9 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     inspected for problems, which can take seconds. Raises HashellError.
     """
     cib, source, is_live = context.cib().root, context.cluster().source, not context.is_file
+    require_visible(cib, f"the state of {names[0]}")
+    if read_hidden(cib) is Hidden.SETTINGS:
+        return _state_without_reasons(cib, names[0].partition("@")[0])
     if not is_live:
         cib = with_live_status(context, cib)
     if is_live and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
@@ -84,6 +92,19 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     )
     _warn_of_timeouts(context, Cib(cib), names[0].partition("@")[0], found)
     return _add_signs(_add_logs(context, found), signs)
+
+
+def _state_without_reasons(cib: _Element, name: str) -> Explanation:
+    """Return only the state of a node or resource, because the scheduler's reasons depend on what ACLs hide."""
+    board = build_board(cib)
+    if is_node(cib, name):
+        state = next((f"is {node.state}" for node in board.nodes if node.name == name), "is a node")
+    else:
+        Cib(cib).resource(base_name(name))
+        places = board.places(base_name(name))
+        state = f"is active on {' '.join(places)}" if places else "is not active"
+    text = f"{name} {state}; the reason is unknown, because ACLs hide part of the configuration from you"
+    return Explanation(resource=name, answers=(Answer(question="veiled", text=text),))
 
 
 def _warn_of_timeouts(context: Context, cib: Cib, subject: str, explanation: Explanation) -> None:

@@ -6,6 +6,7 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
 from hashell.model.paf_holds import AGENT_TYPE, PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
 from hashell.model.values.ids import base_name
@@ -23,6 +24,7 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
         raise failed(f"{resource} is not a promotable clone", "see `status`", reason="not-promotable")
     if cib.remote_node(node) is None:
         node = cib.node(node).get("uname", "")
+    require_visible(cib.root, f"the state of {name}")
     board = build_board(cib.root)
     primitives = [each.get("id", "") for each in clone.iter("primitive")]
     # After a refused promotion, the instance counts as promoted until it has been recovered.

@@ -22,6 +22,7 @@ from hashell.deploy.corosync.stale_start import (
     needs_option,
 )
 from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
 from hashell.model.data_records import list_outdated
 from hashell.model.diagnostics import HashellError
@@ -82,7 +83,8 @@ def find_risks(
     try:
         if outage and (words := predict_outage(before, after).words()):
             risks.append(Risk(Harm.OUTAGE, words, question=f"{words[:1].upper()}{words[1:]}"))
-        if not is_acl_filtered(before) and not any(risk.harm is Harm.DEFERRED for risk in risks):
+        is_visible = not is_acl_filtered(before) and read_hidden(before) is not Hidden.STATE
+        if is_visible and not any(risk.harm is Harm.DEFERRED for risk in risks):
             risks += _find_stops(before, after, named)
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
@@ -219,7 +221,7 @@ def find_missed_goals(action: str, after: _Element, goals: Collection[Goal]) -> 
     from hashell.status.dashboard.board_builder import build_board
     from hashell.status.simulation.resulting_cib import cib_after_transition
 
-    if not goals or is_acl_filtered(after):
+    if not goals or is_acl_filtered(after) or read_hidden(after) >= Hidden.SETTINGS:
         return
     with suppress(HashellError):  # `find_risks` reports a CIB that the scheduler rejects
         result = cib_after_transition(after)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from hashell.client.diagnostics import failed
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.operations.actions import Action, MoveRequest, prepare_move
 from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
@@ -33,6 +34,9 @@ class Runner:
         self._context, self.before = context, context.cib()
         first = actions[0]
         self.declaration = first.declaration
+        # These act on what runs or has failed, so they would silently do nothing about what is hidden.
+        if first.verb in ("restart", "cleanup", "refresh") or (first.verb in ("move", "ban") and not first.argument):
+            require_visible(self.before.root, f"the state of {first.subject or 'the resources'}")
         self.actions = [each for action in actions for each in self._expand(action)]
         state = self.declaration.goal
         self.goals = [Goal(each.subject, state, each.argument) for each in self.actions] if state else []

@@ -15,6 +15,7 @@ from hashell.client.transition_progress import Deadline, follow_transition
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
@@ -148,6 +149,7 @@ def wait_for_goals(
             goals = [*goals, *derive_goals(baseline.cib.root, newest)]
         while wait.follow_transition():
             cib = context.cib()
+            require_visible(cib.root, "the result of the change")
             _refuse_stalled_transition(cib)
             board = context.board()
             if (until_joined and wait.awaits_nodes(board)) or (not wait.is_early and wait.awaits_attributes(cib)):

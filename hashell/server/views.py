@@ -17,6 +17,7 @@ from hashell import api
 from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
 from hashell.model.cib import acl
+from hashell.model.cib.hidden_parts import mark_hidden_parts
 from hashell.model.events import Event, EventId
 from hashell.model.secrets import copy_redacted
 from hashell.operations.conversion import convert_board, convert_event
@@ -24,7 +25,6 @@ from hashell.server import request_limits
 from hashell.server.change_history import ObservedChange, observe_change
 from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
-from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.live.event_log import ObservedEvents
@@ -195,6 +195,6 @@ class ViewBuilder:
         if cib is None:
             remedy = f"assign a role: hashell configure acl_target {user} ROLE"
             raise HttpError(403, "forbidden", f"the cluster's ACLs let {user} read nothing", remedy)
+        mark_hidden_parts(cib, acl.find_hidden(state.cib, cib, user, self.restriction.groups))
         # The daemons' state is left out: it names resources and devices, and ACLs cannot filter it.
-        snapshot = self._reader.read(cib, when=state.when)
-        return snapshot if has_history(cib) else replace(snapshot, board=replace(snapshot.board, partial=True))
+        return self._reader.read(cib, when=state.when)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.record_keeping import check_adoptions
 from hashell.client.diagnostics import Warned
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.diagnostics import HashellError
 from hashell.operations.commit import list_risks, warn_of_unfit_hosts
 from hashell.operations.shadows import with_live_status
@@ -104,11 +105,11 @@ def _note_held_fencing(session: Session, plan: Plan) -> None:
 
 
 def _compute_plan(session: Session, cib: _Element) -> Plan | None:
-    """Return the scheduler's plan for a CIB, or None if the CIB has no status or the scheduler rejects it.
+    """Return the scheduler's plan for a CIB, or None if the CIB has no status, is incomplete or is rejected.
 
     A rejection is printed but does not block the commit.
     """
-    if cib.find("status/node_state") is None:
+    if cib.find("status/node_state") is None or read_hidden(cib) >= Hidden.SETTINGS:
         return None
     from hashell.status.simulation.cleanup import plan_after_cleanup
 

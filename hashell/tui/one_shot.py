@@ -8,6 +8,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from hashell.client.factory import connect
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.facts import gather, last_known_facts
 from hashell.status.crm_mon.options import display_of
@@ -40,6 +41,7 @@ def print_once(source: Source, options: argparse.Namespace, request: str) -> int
             raise
         facts, silence = last_known_facts(known, display, request), error
     sys.stdout.write(status_report(facts, form))
+    require_visible(facts.cib, "the cluster's status")
     if silence is None:
         return 0
     print(silence, file=sys.stderr)

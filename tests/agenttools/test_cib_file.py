@@ -173,13 +173,6 @@ def test_arguments_that_pacemaker_rejects_are_usage_errors(run: Run, call: str) 
     assert run(call)[0] == 64
 
 
-def test_ticket_grant_without_force_works_and_warns(run: Run) -> None:
-    code, _, warning = run("crm_ticket -t site --grant")
-    assert code == 0 and "--force" in warning
-    assert 'granted="true"' in run("crm_ticket -t site -q")[1]
-    assert run("crm_ticket -t site --grant --force") == (0, "", "")
-
-
 def test_acl_for_a_renamed_option_must_cover_the_name_that_older_nodes_read(run: Run, monkeypatch) -> None:
     def allow(*names: str) -> None:
         rights = "".join(

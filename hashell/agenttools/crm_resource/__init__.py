@@ -15,6 +15,7 @@ from hashell.client.cib_file import CibFile
 from hashell.client.factory import connect
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
+from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings
@@ -32,6 +33,7 @@ _AGENT_QUERIES = (
 )
 _AGENT_ACTIONS = ("validate", "force-check", "force-start", "force-stop", "force-promote", "force-demote")
 _ANALYSES = ("constraints", "stack", "why", "digests")
+_NEEDING_STATE = ("list", "list-operations", "list-all-operations", "query-xml", "cleanup", "refresh", "restart")
 #: The options that are valid only with some commands.
 _MODIFIERS = {
     "expired": ("clear",),
@@ -108,7 +110,9 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.value("-n", "--operation", text="limit --cleanup to this operation", default="")
     options.value("-I", "--interval", text="limit --cleanup to this interval of --operation", default="")
     options.value("-T", "--timeout", text="time limit for --wait, --validate and --force-*", type=duration)
-    options.switch("-f", "--force", text="act on exactly this resource; with --move, also ban the current node")
+    options.switch(
+        "-f", "--force", text="accept the risks; act on exactly this resource; with --move, also ban the current node"
+    )
     options.switch("-Q", "--quiet", text="show only the requested values")
     options.switch("-e", "--expired", text="with --clear: remove only the constraints whose lifetime has ended")
     options.switch("--element", text="get, set or delete an XML attribute of the resource instead of a parameter")
@@ -181,6 +185,7 @@ async def _use_agents(settings: NodeSettings, given: argparse.Namespace, out: Ou
 async def _use_cluster(settings: NodeSettings, given: argparse.Namespace, out: Output) -> None:
     cib = Cib(await read_cib(settings, "crm_resource"))
     _check_resource(cib, given)
+    _check_visibility(cib, given)
     given.node = "" if given.node is None else require_node(cib.root, given.node).name
     if given.command in QUERIES:
         QUERIES[given.command](cib, given, out)
@@ -207,4 +212,13 @@ def _check_resource(cib: Cib, given: argparse.Namespace) -> None:
     tags = (*RESOURCES, "lrm_resource") if given.command in _RESOURCE_OPTIONAL else RESOURCES
     known = {base_name(element.get("id", "")) for element in cib.root.iter(*tags)}
     if given.resource and base_name(given.resource) not in known:
+        require_visible(cib.root, f"resource {given.resource}", Hidden.SETTINGS)
         raise ToolError(f"Resource '{given.resource}' not found", ExitCode.NOSUCH)
+
+
+def _check_visibility(cib: Cib, given: argparse.Namespace) -> None:
+    """Raise HashellError if a command depends on what ACLs hide. --locate and --get-parameter check their answers."""
+    if given.command in _ANALYSES:
+        require_visible(cib.root, f"the answer to --{given.command}", Hidden.SETTINGS)
+    elif given.command in _NEEDING_STATE or (given.command in ("move", "ban", "fail") and given.node is None):
+        require_visible(cib.root, f"the state of {given.resource or 'the resources'}")

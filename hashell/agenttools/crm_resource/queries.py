@@ -12,6 +12,7 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.output import Output, add_document, add_text
 from hashell.grammar.editable_cib import Cib
+from hashell.model.cib.hidden_parts import level_of_value, require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus, describe_exec_status
@@ -45,6 +46,8 @@ def locate(cib: Cib, resource: str) -> dict[str, bool]:
 
 def _print_location(cib: Cib, given: argparse.Namespace, out: Output) -> None:
     places = locate(cib, given.resource)
+    if not places or cib.top_of(cib.resource(base_name(given.resource))).tag not in ("primitive", "group"):
+        require_visible(cib.root, f"the state of {given.resource}")
     nodes = out.add("nodes", resource=given.resource)
     for node, promoted in reversed(places.items()):
         add_text(nodes, "node", node, **({"state": "promoted"} if promoted else {}))
@@ -69,6 +72,7 @@ def _print_parameter(cib: Cib, given: argparse.Namespace, out: Output) -> None:
     if given.operand in values:
         out.add_list("attributes", [values[given.operand]], name=given.operand)
     else:  # not an error in Pacemaker either
+        require_visible(cib.root, f"{given.operand} of {given.resource}", level_of_value(given.operand))
         out.warn(f"Attribute '{given.operand}' not found for '{given.resource}'")
 
 

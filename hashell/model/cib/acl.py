@@ -6,12 +6,14 @@ root. The first level with a relevant flag decides, and deny takes precedence. W
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree, nodes_matching
+from hashell.model.cib.hidden_parts import Hidden, classify_hidden
 from hashell.model.cib.patchset import find_path
 from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import replace_invalid_xml
@@ -19,6 +21,8 @@ from hashell.model.values.scalars import is_true
 
 # Users who are exempt from ACLs.
 SUPERUSERS = ("root", "hacluster")
+
+_STATE_WORDS = re.compile("status|node|lrm|transient|ticket")
 
 Flags = dict[etree._Element, tuple[str, ...]]
 
@@ -123,6 +127,25 @@ def filter_readable(cib: etree._Element, user: str, groups: Sequence[str]) -> et
         if not _purge(element, flags) and parent is not None:
             parent.remove(element)
     return copy if _purge(copy, flags) else None
+
+
+def find_hidden(cib: etree._Element, visible: etree._Element, user: str, groups: Sequence[str]) -> Hidden:
+    """Return how much of the CIB is missing from `visible`, the part that the user may read."""
+    flags = _flags(cib, permissions(cib, user, groups))
+    tops = [cib, *(element for element, own in flags.items() if "deny" in own)]
+    unreadable = (top for top in tops if not _is_allowed(top, "read", flags))
+    below = (element for top in unreadable for element in top.iter(etree.Element))
+    return classify_hidden((element for element in below if not _is_allowed(element, "read", flags)), cib, visible)
+
+
+def estimate_hidden(visible: etree._Element, user: str, groups: Sequence[str]) -> Hidden:
+    """Return how much a CIB may lack that came from Pacemaker or an older release, which do not report that."""
+    if not user or user in SUPERUSERS or not may_be_filtered(visible, user, groups):
+        return Hidden.NOTHING
+    denied = [xpath for kind, xpath in permissions(visible, user, groups) if kind == "deny"]
+    if "epoch" not in visible.attrib or visible.find("status//lrm_rsc_op") is None or not denied:
+        return Hidden.STATE
+    return Hidden.STATE if any(map(_STATE_WORDS.search, denied)) else Hidden.SETTINGS
 
 
 def may_read_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:

@@ -16,6 +16,7 @@ from hashell.model.cib import acl, patchset
 from hashell.model.cib.digest import digest_v2
 from hashell.model.cib.document import CallOption, Rc, copy_tree, evaluate_xpath, strip_text
 from hashell.model.cib.feature_set import NEWEST
+from hashell.model.cib.hidden_parts import Hidden
 from hashell.model.cib.limits import find_limit_violation, find_size_violation
 from hashell.model.cib.version import COUNTERS, CibVersion, compare_feature_sets, counter
 from hashell.model.cib_requests import xml_operations
@@ -171,6 +172,7 @@ class CibOutcome:
     patch: etree._Element | None = None
     config_changed: bool = False
     reason: str = ""
+    hidden: Hidden | None = None  #: for a query to which ACLs apply, how much of the CIB they hide
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,14 +188,15 @@ class RequestContext:
 
 def perform_query(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:
     """Execute a query on the part of the CIB that the user's ACLs allow reading."""
-    view: etree._Element | None = cib
+    view, hidden = cib, None
     if acl.applies_to(cib, request.user):
-        view = acl.filter_readable(cib, request.user or "", around.groups(request.user or ""))
-        if view is None:
+        user = request.user or ""
+        groups = around.groups(user)
+        if (readable := acl.filter_readable(cib, user, groups)) is None:
             return CibOutcome(Rc.EACCES, cib)
-    assert view is not None
+        view, hidden = readable, acl.find_hidden(cib, readable, user, groups)
     rc, output = xml_operations.query(view, request.section, request.options)
-    return CibOutcome(rc, cib, output)
+    return CibOutcome(rc, cib, output, hidden=hidden)
 
 
 def perform(cib: etree._Element, request: CibRequest, around: RequestContext) -> CibOutcome:

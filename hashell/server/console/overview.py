@@ -18,7 +18,6 @@ from hashell.model.hints import commands_in
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.values.ids import base_name
 from hashell.server.console.actions import Menus
-from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
 from hashell.status.dashboard.notices import format_problem_count, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
@@ -37,8 +36,6 @@ def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: b
     may be incomplete.
     """
     board = snapshot.board
-    if restricted and snapshot.cib is not None and not has_history(snapshot.cib):
-        board = replace(board, partial=True)
     menus = Menus(board)
     problems = add_start_times(problems_of(board), events)
     notices = add_start_times(notices_of(board), events)
@@ -108,8 +105,6 @@ def _describe_problem(problem: Problem, menus: Menus) -> dict[str, Any]:
 
 
 def _describe_node(node: NodeView, board: Board, menus: Menus) -> dict[str, Any]:
-    if board.partial and node.state in ("offline", "UNCLEAN"):  # a node with hidden status looks absent
-        node = replace(node, state="unknown")
     flags = {
         "DC": node.dc,
         node.kind: node.kind != "member",
@@ -147,7 +142,7 @@ def _describe_resources(board: Board, menus: Menus) -> Iterator[dict[str, Any]]:
     """
     path: list[ResourceView] = []
     for view in board.resources:
-        if board.partial and not view.nodes:  # it may be running, with its history hidden
+        if view.hidden_by_acl:  # it may be running, with its history hidden
             view = replace(view, unseen=True)
         path[view.depth :] = [view]
         yield {

@@ -13,11 +13,11 @@ from prometheus_client.registry import Collector
 from hashell.client.sources import LiveSource
 from hashell.exporter.cluster_metrics import pacemaker_families
 from hashell.exporter.collector import ClusterCollector
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.server.request_context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
 from hashell.server.views import View
 from hashell.status.crm_mon.facts import facts_of
-from hashell.status.dashboard.acl_filter import has_history
 from hashell.status.listing.display import Display
 
 
@@ -30,7 +30,7 @@ class _ViewCollector(Collector):
         snapshot = self.view.unredacted
         assert snapshot.cib is not None
         if self.view.restricted:
-            if not has_history(snapshot.cib):  # the metrics would report an outage
+            if read_hidden(snapshot.cib) is Hidden.STATE:  # the metrics would report an outage
                 raise HttpError(
                     403,
                     "forbidden",

@@ -6,6 +6,7 @@ from lxml import etree
 
 from hashell.client.diagnostics import failed
 from hashell.client.tickets import VERBS
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.values.dates import format_local_time
 from hashell.model.values.scalars import is_true
 from hashell.operations.actions import Action
@@ -24,6 +25,8 @@ def ticket(session: Session, words: list[str]) -> None:
     cib = session.run(session.cluster().cib())
     state = next((t for t in cib.iterfind("status/tickets/ticket_state") if t.get("id") == name), None)
     if verb in ("show", "time"):
+        if state is None:
+            require_visible(cib, f"the state of ticket {name}")
         _print_ticket(session, verb, name, state)
         return
     used = [c.get("id", "") for c in cib.iterfind("configuration/constraints/rsc_ticket") if c.get("ticket") == name]

@@ -10,22 +10,17 @@ written meanwhile. If another change comes first, the client's node makes a new 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.grammar.record_merge import MergedRecords, merge_records, restore_property
-from hashell.model import replica_list
+from hashell.grammar.record_merge import restore_property
+from hashell.grammar.record_requests import is_futile, may_overwrite_records, merge_into_result
 from hashell.model.cib import patchset
 from hashell.model.cib.document import CallOption, Rc, attributes, copy_tree, shallow_copy
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
-from hashell.model.cib_requests.xml_operations import extract_section, matches_of
-from hashell.model.data_records import RecordKey, RecordReader
-from hashell.model.query import CibQuery
-from hashell.model.start_alone import list_replicated
 from hashell.stack.cib import admin_epoch
 from hashell.stack.cib.clients import Clients, read_options
 from hashell.stack.cib.durability import Durability
@@ -36,85 +31,13 @@ from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 #: The controller maintains records, and hashell's front ends have merged them already.
 _EXEMPT_CLIENTS = (*CONTROLLER_NAMES, "pacemaker-attrd", "hashell")
-_RECORD_TAGS = ("nvpair", "rsc_location")
-_RECORD_SECTIONS = ("crm_config", "nodes", "constraints")
-_HOLDER_TAGS = ("cib", "configuration", *_RECORD_SECTIONS, "cluster_property_set", "node", "instance_attributes")
 #: The DC restores these properties after a replacement, but not after a patch.
 _DC_PROPERTIES = ("cluster-name", "cluster-infrastructure")
 #: The attributes of `<cib>` that the daemons maintain.
 _ROOT_STATE = ("num_updates", "crm_feature_set", "dc-uuid", "have-quorum", "cib-last-written", "update-")
-_LITERAL = re.compile(r"""(['"])(.+?)\1""")
 _NUMBER = "cib_merge_number"
 #: How many patches are sent for one request before it fails as outdated.
 _TRIES = 50
-
-
-def may_overwrite_records(cib: etree._Element, request: CibRequest) -> bool:
-    """Return whether a client's request could change data records that it does not name, now or when it is executed."""
-    if request.client in _EXEMPT_CLIENTS or request.options & CallOption.DRYRUN or not _is_wholesale(cib, request):
-        return False
-    pairs = () if request.data is None else request.data.iter("nvpair")
-    if any(pair.get("name", "").startswith(replica_list.PREFIX) for pair in pairs):
-        return True
-    return any(True for _ in list_replicated(CibQuery(cib))) or bool(RecordReader(cib).read(cib))
-
-
-def _is_wholesale(cib: etree._Element, request: CibRequest) -> bool:
-    """Return whether a request is aimed at more than a single attribute, property or constraint, where records are.
-
-    Agents and DRBD's handlers write one record at a time.
-    """
-    op, data = request.op, request.data
-    if op == "cib_commit_transact":
-        return any(_is_wholesale(cib, part) for part in map(request.part, request.commands or ()) if part is not None)
-    if op == "cib_apply_diff":
-        # A patch with a version was made from the present records. crm-fence-peer.9.sh writes its constraint so.
-        return data is not None and data.find("version/source") is None
-    if op not in ("cib_replace", "cib_delete", "cib_modify", "cib_create"):
-        return op == "cib_erase"
-    if request.options & CallOption.XPATH:
-        targets = [each for each in matches_of(cib, request.section or "") if _may_hold_records(each)]
-    elif request.section in (None, "", "all", "cib", "configuration", *_RECORD_SECTIONS):
-        payload = extract_section(data, request.section)
-        targets = [] if payload is None else [payload]
-    else:
-        return False
-    if op in ("cib_modify", "cib_create"):
-        return bool(targets) and data is not None and _count_possible_records(data) > 1
-    if request.options & CallOption.XPATH and request.options & CallOption.MULTIPLE:
-        return any(each.tag != "node" or op == "cib_replace" for each in targets)
-    if op == "cib_delete" and not request.options & CallOption.XPATH:  # a section lists the elements to delete
-        targets = [each for one in targets for each in (one if one.tag == request.section else [one])]
-    # The removal of a node includes its records.
-    return any(each.tag in _HOLDER_TAGS and (op, each.tag) != ("cib_delete", "node") for each in targets)
-
-
-def _may_hold_records(element: etree._Element) -> bool:
-    tags = {each.tag for each in (element, *element.iterancestors())}
-    return element.tag in ("cib", "configuration") or not tags.isdisjoint(_RECORD_SECTIONS)
-
-
-def _count_possible_records(data: etree._Element) -> int:
-    return sum(1 for _ in data.iter(*_RECORD_TAGS))
-
-
-def merge_into_result(cib: etree._Element, request: CibRequest, result: etree._Element) -> MergedRecords:
-    """Return the `result` of a request with the records of `cib`, except for those that the request's XPath names."""
-    return merge_records(cib, result, _list_named_records(cib, request))
-
-
-def _list_named_records(cib: etree._Element, request: CibRequest) -> list[RecordKey]:
-    """Return the records that a request's XPath selects by their name or id, or by the beginning of one."""
-    if not request.options & CallOption.XPATH:
-        return []
-    literals = tuple(match[2] for match in _LITERAL.finditer(request.section or ""))
-    selected = set(matches_of(cib, request.section or ""))
-    return [
-        key
-        for key, record in RecordReader(cib).read(cib).items()
-        if selected.intersection(record.element.iter())
-        and (key.name.startswith(literals) or record.element.get("id") in literals)
-    ]
 
 
 @dataclass(slots=True)
@@ -152,6 +75,11 @@ class RecordGuard:
         self._number = 0
         self._sent: dict[str, _Conversion] = {}  #: by number, until the patch is delivered
 
+    def applies_to(self, request: CibRequest) -> bool:
+        """Return whether a local client's request must go through `send`."""
+        is_exempt = self._cib.status or request.client in _EXEMPT_CLIENTS
+        return not is_exempt and may_overwrite_records(self._cib.document, request)
+
     def send(self, element: etree._Element, tries: int = _TRIES) -> list[Effect]:
         """Broadcast the patch for a local client's request, or answer the client if there is nothing to change."""
         cib = self._cib.document
@@ -176,8 +104,7 @@ class RecordGuard:
         effects: list[Effect] = [LogLine("notice", f"{text}: {differing}")] if differing else []
         if changes or root_attributes != _read_settings(cib):
             return effects + self._send_patch(_Conversion(element, CibVersion.of(cib), changes, root_attributes, tries))
-        is_refused = bool(differing) and request.op in ("cib_delete", "cib_apply_diff")
-        return effects + self._clients.answer(element, Rc.EPERM if is_refused else Rc.OK, None)
+        return effects + self._clients.answer(element, Rc.EPERM if is_futile(cib, request, merged) else Rc.OK, None)
 
     def handle_delivery(self, message: etree._Element) -> list[Effect] | None:
         """Send a new patch if this node's `message` is a patch that came too late. Otherwise return None."""

@@ -68,7 +68,7 @@ from hashell.stack.cib.durability import Durability
 from hashell.stack.cib.effects import ReportCaughtUp
 from hashell.stack.cib.legacy_copies import REPEAT_TIMER, is_chosen_by_dc
 from hashell.stack.cib.local_cib import LocalCib
-from hashell.stack.cib.record_guard import RecordGuard, may_overwrite_records
+from hashell.stack.cib.record_guard import RecordGuard
 from hashell.stack.cib.sync import DIGEST_TIMER, Sync
 from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
@@ -205,7 +205,7 @@ class CibCore:
         if kind.modifies and enables_watchdog_fencing(element, self.document) and (reason := self._unguarded()):
             log = LogLine("error", f"refused {op} from {client.name or client_id}: {reason}")
             return [log, *self._clients.answer(element, Rc.EOPNOTSUPP, None)]
-        if kind.modifies and not self._cib.status and may_overwrite_records(self.document, CibRequest.of(element)):
+        if kind.modifies and self._record_guard.applies_to(CibRequest.of(element)):
             return self._record_guard.send(element)
         if transactions.needs_splitting(self.document, element):
             return self._commit_split_transaction(element)
@@ -405,6 +405,8 @@ class CibCore:
             return Rc.OK, report.to_xml(), []
         if op == "cib_query":
             outcome = perform_query(self.document, CibRequest.of(element), RequestContext(groups=self._groups))
+            if outcome.hidden is not None:
+                element.set(messages.HIDDEN, outcome.hidden.name.lower())  # the reply repeats it
             return outcome.rc, outcome.output, []
         if op == "ping":
             return Rc.OK, messages.ping_response(element.get("cib_ping_id"), self._cib.digest(), self.document), []

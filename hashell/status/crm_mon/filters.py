@@ -12,6 +12,7 @@ from hashell.client.diagnostics import CommandFailed
 from hashell.grammar.syntax_tree import detach
 from hashell.lightclass import replace
 from hashell.model.cib.document import nodes_matching
+from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import PACEMAKER_VERSION
@@ -66,6 +67,7 @@ def filtered_report(facts: Facts, given: argparse.Namespace, form: str) -> str:
         if given.sections or given.node:  # an omitted section leaves its separator behind
             text = text.lstrip("\n").replace("\n\n\n", "\n\n")
         return text
+    require_visible(facts.cib, "the cluster's status")
     report = report_xml(facts)
     _remove_omitted_sections(report, facts.display)
     if not given.as_xml:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from lxml import etree
 
 from hashell.lightclass import replace
+from hashell.model.cib.hidden_parts import Hidden, read_hidden, require_visible
 from hashell.model.text.xml_format import pretty
 from hashell.status.crm_mon.facts import Facts
 from hashell.status.crm_mon.fencing import write_fencing
@@ -16,8 +17,8 @@ from hashell.status.crm_mon.json_output import report_json
 from hashell.status.crm_mon.sections import write_bans, write_operations, write_tickets
 from hashell.status.crm_mon.summary import write_summary
 from hashell.status.crm_mon.xml_report import report_xml
-from hashell.status.dashboard.board import NOT_SEEN
-from hashell.status.dashboard.board_builder import read_status
+from hashell.status.dashboard.board import NOT_SEEN, Board
+from hashell.status.dashboard.board_builder import build_board, read_status
 from hashell.status.dashboard.notices import merge_by_urgency, notices_of
 from hashell.status.dashboard.pending_starts import is_probing
 from hashell.status.dashboard.problem import Problem
@@ -34,13 +35,35 @@ _MAX_HEADLINES = 3
 
 
 def status_report(facts: Facts, form: str) -> str:
-    """Render the status report. `form` is text, html, xml or json."""
+    """Render the status report. `form` is text, html, xml or json.
+
+    If ACLs hide part of the state, the text has only what is certain, and the other forms raise HashellError.
+    """
+    if form == "text" and read_hidden(facts.cib) is Hidden.STATE:
+        return _list_visible_state(facts.board())
+    require_visible(facts.cib, "the cluster's status")
     if form == "text":
         return str(_write_report(facts, Outline()))
     if form == "html":
         return str(_write_report(facts, HtmlOutline()))
     root = report_xml(facts)
     return pretty(root) if form == "xml" else json.dumps(report_json(root), indent=2, ensure_ascii=False) + "\n"
+
+
+def _list_visible_state(board: Board) -> str:
+    """Render the states of nodes and resources, in which whatever looks absent is unknown."""
+    out = Outline()
+    out.begin("Node List")
+    for node in board.nodes:
+        out.item(f"Node {node.name}: {node.state}")
+    out.end()
+    out.blank()
+    out.begin("Resources")
+    for view in board.resources:
+        if not view.depth or view.kind == "primitive":
+            out.item(f"{view.id}: {view.state} {' '.join(view.nodes)}".rstrip())
+    out.end()
+    return str(out)
 
 
 def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -> str:
@@ -50,7 +73,7 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
     message is passed through the callback `directed`, so that the caller can adapt the commands that the message
     suggests.
     """
-    if form in ("xml", "html"):
+    if form in ("xml", "html") or read_hidden(facts.cib) is Hidden.STATE:
         return status_report(facts, form).rstrip("\n")
     board = facts.board()
     unknown = {view.key: "being probed" for view in board.resources if view.next_action == "probe"}
@@ -86,6 +109,8 @@ def _list_headlines(facts: Facts, problems: Sequence[Problem]) -> list[str]:
 
 def list_of_resources(cib: etree._Element) -> str:
     """Render only the `Full List of Resources` section."""
+    if read_hidden(cib) is Hidden.STATE:
+        return _list_visible_state(build_board(cib)).rstrip("\n")
     out = Outline()
     out.begin("Full List of Resources")
     write_resources(read_status(cib, time.time()), out, Display(lost=True))

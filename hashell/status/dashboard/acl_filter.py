@@ -5,27 +5,37 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 
 if TYPE_CHECKING:
     from lxml import etree
 
-    from hashell.status.dashboard.board import ResourceView
+    from hashell.status.dashboard.board import Board, ResourceView
 
 # Attributes present in every CIB that ACLs have not filtered.
 _ALWAYS = frozenset({"epoch", "validate-with"})
 
 
 def is_partial(cib: etree._Element) -> bool:
-    """Return whether ACLs have hidden part of the CIB from the reader."""
-    return not _ALWAYS & set(cib.attrib)
+    """Return whether ACLs have hidden part of the CIB from the reader, other than passwords."""
+    return not _ALWAYS & set(cib.attrib) or read_hidden(cib) >= Hidden.SETTINGS
 
 
-def has_history(cib: etree._Element) -> bool:
-    """Return whether the CIB contains any resource operation history.
-
-    If ACLs hide all of it, running resources appear stopped.
-    """
-    return cib.find("status//lrm_rsc_op") is not None
+def mark_absences_unknown(board: Board) -> Board:
+    """Return a status in which offline nodes and inactive resources are unknown, because their state may be hidden."""
+    nodes = (
+        replace(node, state="unknown", lost=False) if node.state in ("offline", "UNCLEAN") else node
+        for node in board.nodes
+    )
+    resources = (
+        view
+        if view.nodes and not view.lost
+        else replace(
+            view, role="Unknown", hidden_by_acl=True, nodes=(), lost=False, inactive=False, unseen=False, next_action=""
+        )
+        for view in board.resources
+    )
+    return replace(board, nodes=tuple(nodes), resources=tuple(resources))
 
 
 def mark_hidden(view: ResourceView) -> ResourceView:

@@ -14,6 +14,7 @@ from hashell.client.fencing.gaps import device_users, find_fencing_gaps
 from hashell.client.sources import find_present
 from hashell.lightclass import replace
 from hashell.model.cib.feature_set import pinned_feature_set
+from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.cib.version import CibVersion
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.duplicates import read_duplicates
@@ -43,7 +44,7 @@ from hashell.stack.pengine import (
     unpack_ticket,
     upgrade,
 )
-from hashell.status.dashboard.acl_filter import is_partial, mark_hidden
+from hashell.status.dashboard.acl_filter import is_partial, mark_absences_unknown, mark_hidden
 from hashell.status.dashboard.board import Board, FailureView, MoveConstraintView, NodeView, ResourceView
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.disabled_resources import find_demoted_clones, find_disabled_resources
@@ -221,7 +222,8 @@ def board_of(working_set: WorkingSet, cib: etree._Element) -> Board:
     if board.unseen:
         resources = tuple(replace(r, unseen=True) if r.inactive and not r.nodes else r for r in board.resources)
         board = replace(board, resources=resources)
-    return with_failed_instances(with_unmonitored(board, working_set), working_set)
+    board = with_failed_instances(with_unmonitored(board, working_set), working_set)
+    return mark_absences_unknown(board) if read_hidden(cib) is Hidden.STATE else board
 
 
 def _has_failed_device(working_set: WorkingSet) -> bool:

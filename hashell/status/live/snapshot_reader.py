@@ -23,6 +23,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices
 from hashell.status.assembly import Origin, assemble_status
 from hashell.status.daemon_queries import query_daemon_state
+from hashell.status.dashboard.acl_filter import is_partial
 from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
@@ -92,6 +93,8 @@ class Reader:
         old = self._shot
         assert old is not None
         if rest != self._rest or old.board.failures or any(node.kind != "member" for node in old.board.nodes):
+            return None
+        if old.board.partial or is_partial(cib):
             return None
         if any(ticket.standby or not ticket.granted for ticket in old.tickets):
             return None

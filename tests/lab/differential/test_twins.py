@@ -106,7 +106,7 @@ rsc_ticket tb T: b loss-policy=freeze"""),
     ],
     "demoted": [
         f"={PROMOTABLE}",
-        "crm_attribute --promotion=p -N node2 -v 500",
+        "OCF_RESOURCE_INSTANCE=p crm_attribute --promotion=p -N node2 -v 500",
         "crm_resource -r c --meta -p promoted-max -v 0",
     ],
 }  # fmt: skip
@@ -158,9 +158,9 @@ def test_only_pacemaker_restarts_a_recovered_instance_after_its_demotion(both: l
     """The demotion overwrites the record of the recovery, so Pacemaker's next transition handles the failure again."""
     assert not play(both, [f"={PROMOTABLE}", "fail node1 p monitor 9"])
     commands = (
-        "crm_attribute --promotion=p -N node2 -v 500",
+        "OCF_RESOURCE_INSTANCE=p crm_attribute --promotion=p -N node2 -v 500",
         "until crm_resource -r c --locate | grep -q 'node2 Promoted'; do sleep 1; done",
-        "crm_attribute --promotion=p -N node2 -v 600",
+        "OCF_RESOURCE_INSTANCE=p crm_attribute --promotion=p -N node2 -v 600",
     )
     theirs, ours = together(both, "; ".join(commands))
     assert _role_changes(theirs.parts["node1 p"]) == ["demote", "stop", "start"]

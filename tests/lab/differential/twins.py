@@ -135,7 +135,8 @@ class Twin:
         self.run("crm_resource --wait --timeout=15")
         for host in self.hosts:
             host.run("sh", "-c", f"rm -f {STATE}/*")
-        self.run("for n in node1 node2; do crm_attribute --promotion=p -N $n -D; done; crm_ticket -t T -c --force")
+        self.run("for n in node1 node2; do OCF_RESOURCE_INSTANCE=p crm_attribute --promotion=p -N $n -D; done")
+        self.run("crm_ticket -t T -c --force")
         # Pacemaker now and then keeps the history of what was removed, until it is asked again.
         self.run("crm_resource --refresh")
         self.wait_idle()

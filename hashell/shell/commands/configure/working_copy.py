@@ -11,6 +11,7 @@ from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.edit import objects, operations
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.selectors import select
+from hashell.model.cib.hidden_parts import Hidden, level_of_value, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
@@ -62,6 +63,7 @@ def diff(session: Session, words: list[str]) -> None:
 
 
 def verify(session: Session, words: list[str]) -> ExitCode:
+    require_visible(session.workspace.present(), "the validity of the configuration", Hidden.SETTINGS)
     refused, found = session.workspace.findings(everything=True)
     session.tell(*refused, *found)
     bad = [d for d in (*refused, *found) if d.severity is Severity.ERROR]
@@ -79,6 +81,8 @@ def get_property(session: Session, words: Arguments) -> None:
     for name in words:
         known_as = NEWER_NAMES.get(name, name)
         value = session.workspace.config.query.options().get(known_as)
+        if value is None:
+            require_visible(session.workspace.present(), f"property {name}", level_of_value(name))
         option = PROPERTIES.get(known_as)
         if value is None and option is not None:
             value = option.default

@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import argparse
 from itertools import pairwise
-from typing import Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from hashell.client.sources import find_source
 from hashell.lightclass import replace
+from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_definitions.status import STATUS_FORMS, STATUS_KEYWORDS
 from hashell.shell.command_options import is_option
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
+
+if TYPE_CHECKING:
+    from hashell.status.why.explanation import Explanation
 
 #: Scripts may use these abbreviations, which were unique in earlier releases.
 _OPTIONS = {**STATUS_KEYWORDS, "--i": "-r", "--in": "-r", "--n": "-L", "--o": "-o"}
@@ -49,6 +53,7 @@ def status(session: Session, words: list[str]) -> None:
         warn_of_missing_status(session)
     if given.sections or given.node or given.resource or given.as_xml:  # a part of the CIB would show false problems
         show(filtered_report(facts, given, form).rstrip("\n"))
+        require_visible(facts.cib, "the cluster's status")
         return
     if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
         from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
@@ -56,6 +61,7 @@ def status(session: Session, words: list[str]) -> None:
         membership = inspect_absent_nodes(session.cluster().source, facts.beside.membership)
         facts.beside = replace(facts.beside, membership=membership)
     show(full_report(facts, form, session.adapt_hint))
+    require_visible(facts.cib, "the cluster's status")
     if session.terminal and not session.is_file and facts.cib.get("have-quorum") == "0":
         from hashell.deploy.corosync.removed_nodes import detect_local_removal
 
@@ -138,7 +144,13 @@ def why(session: Session, words: list[str]) -> None:
     explanation = explain_state(session, words, thorough=form == "text")
     if form != "text":
         session.out("\n".join(render_explanation(explanation, form)))
-        return
+    else:
+        _print_explanation(session, explanation)
+    if not session.is_file:
+        require_visible(session.cib().root, f"the reason for the state of {words[0]}", Hidden.SETTINGS)
+
+
+def _print_explanation(session: Session, explanation: Explanation) -> None:
     commands: list[str] = []
 
     def record(command: str) -> str:

@@ -9,22 +9,26 @@ import asyncio
 import errno
 import itertools
 import logging
+import os
+import pwd
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from lxml import etree
 
-from hashell.model.cib import patchset
+from hashell.model.cib import acl, patchset
 from hashell.model.cib.document import CallOption, Rc, move_to_new_document, rc_text
+from hashell.model.cib.hidden_parts import Hidden, mark_hidden_parts
 from hashell.model.cib.version import CibVersion
 from hashell.model.faults import RECURRING
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.history_filter import apply_without_history, remove_history
-from hashell.stack.wire.cib.messages import CAVEAT, command, output_of, registration, subscription, transaction
+from hashell.stack.wire.cib.messages import CAVEAT, HIDDEN, command, output_of, registration, subscription, transaction
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
+from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 
 #: Seconds a call waits for its answer.
 CALL_TIMEOUT = 120.0
@@ -50,6 +54,7 @@ class CibReply:
     rc: int
     output: etree._Element | None = None
     caveat: str = ""  #: why the change, which is in effect, may still be lost
+    hidden: Hidden | None = None  #: how much of the CIB ACLs hide, if the CIB manager reports that
 
 
 #: Called with the answer to a call that was sent without waiting.
@@ -68,6 +73,8 @@ class CibClient:
 
     The manager may reply that a change has taken effect but could still be lost. If `on_caveat` is given, it is called
     with such a reply, and no exception is raised.
+
+    With `marks_hidden`, each copy of the whole CIB notes how much ACLs have hidden from it (`hidden_parts.py`).
     """
 
     def __init__(
@@ -81,7 +88,11 @@ class CibClient:
         on_diff: Callable[[etree._Element | None], None] | None = None,
         on_lost: Callable[[], None] | None = None,
         on_caveat: OnReply | None = None,
+        marks_hidden: bool = False,
     ) -> None:
+        self._settings = settings
+        self._marks_hidden = marks_hidden
+        self.hidden: Hidden | None = None  #: how much of the CIB ACLs hide, according to the last query
         self.name = name
         self.user = user  #: whose ACLs apply to calls; the manager honours it only for a privileged client
         self._on_caveat = on_caveat
@@ -170,6 +181,8 @@ class CibClient:
             self._waiting.pop(call_id, None)
         if reply.rc == Rc.ENOTCONN:
             raise IpcError(errno.ENOTCONN, "lost the connection to the CIB manager")
+        if op == "cib_query":
+            self.hidden = reply.hidden
         if reply.caveat and self._on_caveat is not None:
             self._on_caveat(reply)
         elif reply.rc:
@@ -214,7 +227,23 @@ class CibClient:
         output = await self.call("cib_query", section=section, options=options)
         if output is None:
             raise CibError("cib_query", Rc.ENXIO)
+        if self._marks_hidden and section is None:
+            self.mark_hidden(output)
         return output
+
+    def mark_hidden(self, cib: etree._Element) -> None:
+        """Note in the CIB that the last query has returned how much ACLs have hidden from it."""
+        user = "" if self.hidden is not None else self.user or self._read_own_user()
+        if user and user not in acl.SUPERUSERS:
+            self.hidden = acl.estimate_hidden(cib, user, unix_groups(user))
+        mark_hidden_parts(cib, self.hidden or Hidden.NOTHING)
+
+    def _read_own_user(self) -> str:
+        """Return the name under which ACLs apply to this process. The owner of an embedded cluster is exempt."""
+        try:
+            return "" if self._settings.embedded else pwd.getpwuid(os.geteuid()).pw_name
+        except KeyError:
+            return ""
 
     async def create(self, section: str | None, data: etree._Element, options: int = 0) -> None:
         await self.call("cib_create", section=section, data=data, options=options)
@@ -280,7 +309,8 @@ class CibClient:
         output = output_of(element)
         on_reply = self._waiting.pop(integer(element.get("cib_callid")), None)
         if on_reply is not None:
-            on_reply(CibReply(integer(element.get("cib_rc"), Rc.EPROTO), output, element.get(CAVEAT, "")))
+            rc = integer(element.get("cib_rc"), Rc.EPROTO)
+            on_reply(CibReply(rc, output, element.get(CAVEAT, ""), Hidden.parse(element.get(HIDDEN))))
 
     def _apply_notification(self, element: etree._Element) -> None:
         patch = element.find("cib_update_result/diff")

@@ -32,6 +32,8 @@ COPY_OLD = "cib_copy_old"
 _REPEAT = "repeat-"
 #: The attribute of a reply that gives the reason why an applied change may still be lost.
 CAVEAT = "cib_caveat"
+#: In the reply to a query to which ACLs apply: how much of the CIB they hide. Pacemaker does not send it.
+HIDDEN = "cib_acl_hides"
 #: The attribute of a greeting whose sender raises terms.
 KNOWS_TERMS = "cib_terms"
 # The attributes that a sync copy inherits from the request, in this order.
@@ -144,7 +146,7 @@ def reply(request: etree._Element, rc: int, output: etree._Element | None) -> et
     If the reply goes to another node, the caller must add the `cib_isreplyto` attribute.
     """
     element = etree.Element("cib-reply", t="cib")
-    for name in ("cib_op", "cib_callid", "cib_clientid"):
+    for name in ("cib_op", "cib_callid", "cib_clientid", HIDDEN):
         value = request.get(name)
         if value is not None:
             element.set(name, value)

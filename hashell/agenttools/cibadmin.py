@@ -7,7 +7,7 @@ import asyncio
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import open_cib
+from hashell.agenttools.cib_access import open_cib, query_all
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.output import Output
@@ -15,6 +15,7 @@ from hashell.agenttools.xml_io import read_xml
 from hashell.model.cib.document import CallOption, Rc, empty_cib, ensure_section, section_path
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import HIDDEN
 from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibError
@@ -104,6 +105,10 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Outpu
             asyncio.timeout(given.timeout or _DEFAULT_TIMEOUT),
             open_cib(settings, "cibadmin", given.user) as cib,
         ):
+            if data is not None and HIDDEN in etree.tostring(data, encoding="unicode"):
+                from hashell.authoring.declarative_config.secret_masking import restore_secrets_by_id
+
+                restore_secrets_by_id(data, await query_all(cib))  # the XML may come from `configure show xml`
             if given.command in _VALIDATED and section != "status":
                 # Imported late, because agents query far more often than they write.
                 from hashell.agenttools.schema_validation import validate_request

@@ -113,6 +113,10 @@ async def execute(settings: NodeSettings, given: argparse.Namespace, words: list
     """Run a parsed `crm_attribute` query, update or deletion, print its result and return the exit code."""
     with Output(_TOOL, words, given) as out:
         _apply_defaults(given)
+        if given.command == "update" and "***" in given.operand:
+            from hashell.grammar.edit.nvpairs import refuse_mask  # agents should not wait for this import
+
+            refuse_mask(given.name or given.id or "the attribute", given.operand)
         place = f"scope={given.type} id={given.id}" if given.id else f"scope={given.type}"
         for name, value in await _perform(settings, given):
             out.add("attribute", name=name, value=value, scope=given.type)

@@ -27,7 +27,7 @@ from hashell.model.cib.merge import MergeConflict, merge
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.hints import commands_in
-from hashell.model.secrets import redact_diff
+from hashell.model.secrets import copy_redacted, redact_diff
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
@@ -57,7 +57,7 @@ class WorkspaceOptions:
     """The user's preferences for displaying and validating configurations."""
 
     sort: bool = True  # show objects sorted by id instead of in document order
-    hidden: tuple[str, ...] = ("passw*",)  #: globs for names whose values are not shown
+    hidden: tuple[str, ...] = ()  #: globs of names to redact besides the secrets
     checked: bool = True  # check for semantic errors on commit
     relaxed: bool = False  #: semantic errors are warnings
     forced: bool = False  # semantic errors do not block a commit
@@ -335,11 +335,11 @@ class Workspace:
         """
         import difflib
 
-        texts = [config.show(reveal=True) for config in (self.original, self.config)]
-        if texts[0] == texts[1] and self.pending:  # invisible in crm syntax, such as the schema or element order
-            texts = [_xml_text(config) for config in (self.original, self.config)]
-        before, after = (text.splitlines() for text in texts)
-        return redact_diff(difflib.unified_diff(before, after, lineterm=""), *texts)[2:]
+        old, new = self.original.show_both(), self.config.show_both()
+        if old[0] == new[0] and self.pending:  # invisible in crm syntax, such as the schema or element order
+            old, new = _show_both_as_xml(self.original), _show_both_as_xml(self.config)
+        lines = difflib.unified_diff(old[0].splitlines(), new[0].splitlines(), lineterm="")
+        return redact_diff(lines, old, new)[2:]
 
     def diff_of(self, names: Iterable[str]) -> list[str]:
         """Return redacted diffs of the named objects, each with full context and no hunk headers."""
@@ -348,8 +348,8 @@ class Workspace:
         found: list[str] = []
         for name in names:
             there = [(config, config.find(name)) for config in (self.original, self.config)]
-            texts = ["" if e is None else config.text_of(e, config.style(reveal=True)) for config, e in there]
-            found += redact_diff(changed_lines(*(text.splitlines() for text in texts)), *texts)
+            old, new = (config.show_both([] if element is None else [element]) for config, element in there)
+            found += redact_diff(changed_lines(old[0].splitlines(), new[0].splitlines()), old, new)
         return found
 
     def findings(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
@@ -526,10 +526,12 @@ def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
     return finding.copy_with(hint=f"{finding.hint}; {opens}" if finding.hint else opens)
 
 
-def _xml_text(config: Configuration) -> str:
+def _show_both_as_xml(config: Configuration) -> tuple[str, str]:
+    """Return the configuration as XML, first with its secrets and then without."""
     from hashell.model.text.xml_format import pretty
 
-    return f'<cib validate-with="{config.schema}">\n{pretty(config.configuration)}'
+    head = f'<cib validate-with="{config.schema}">\n'
+    return head + pretty(config.configuration), head + pretty(copy_redacted(config.configuration, config.obscure))
 
 
 def _canonical_text(config: Configuration) -> bytes:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from hashell.model.diagnostics import Diagnostic, Place, Severity, printable
 from hashell.model.hazards import Hazard
@@ -18,6 +18,9 @@ class SourceDiagnostic(Diagnostic):
 
     source: str = ""
     width: int = 1
+
+    def as_json(self) -> dict[str, Any]:
+        return Diagnostic.as_json(self.copy_with(source=redact_secret_argument(self.source, keep_length=True)))
 
     def __str__(self) -> str:
         head = super().__str__()

@@ -30,6 +30,7 @@ from hashell.health.context import Context, Scope
 from hashell.health.requirements import is_about_cib_directory
 from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import list_secret_values, redact_configuration, redact_log_line
 from hashell.status.membership.diagnostics import translate_errors
 
 #: By the id under which a check is reported if it cannot be completed.
@@ -92,13 +93,14 @@ def run_checks(context: Context, on_progress: Progress | None = None) -> Iterato
     if is_isolated and (removed := detect_local_removal(dict(context.connection.environ()))) is not None:
         yield Check("status-cluster", State.PROBLEM, removed.text(), removed.remedy(), separator=": ")
         return
+    secrets = list_secret_values(context.cib)
     for done, (id, check) in enumerate(_CHECKS.items()):
         if on_progress is not None:
             on_progress(id, done, len(_CHECKS))
         try:
             for result in (result for result in check(context) if not _is_superseded(context, result)):
                 context.results.append(_try_advice(context, result))
-                yield context.results[-1]
+                yield _redact(context.results[-1], secrets)
         except HashellError as error:
             cause = error.diagnostics[0]
             yield Check(id, State.UNKNOWN, f"the {id} check could not be completed: {cause.text()}", cause.remedy())
@@ -117,6 +119,11 @@ def _try_advice(context: Context, check: Check) -> Check:
     if (cost := context.adviser.assess(check.command, check.resource)) is None:
         return replace(check, advice=f"`why {check.resource}` shows what holds it back" if check.resource else "")
     return replace(check, advice=f"{check.advice}, which {cost}") if cost else check
+
+
+def _redact(check: Check, secrets: set[str]) -> Check:
+    """Return a result without passwords, which it may quote from an agent's output."""
+    return replace(check, message=redact_log_line(check.message, secrets), advice=redact_configuration(check.advice))
 
 
 def _is_superseded(context: Context, check: Check) -> bool:

@@ -96,9 +96,8 @@ def is_mask(value: str) -> bool:
     return value.startswith(SHORTEST_MASK) and not value.strip("*")
 
 
-def is_redacted_value(*parts: str) -> bool:
+def is_redacted_value(value: str) -> bool:
     """Return whether a value contains the redaction placeholder instead of the real secret."""
-    value = parts[-1]
     if HIDDEN not in value:
         return False
     return value == HIDDEN or bool(_find_in_value(value.replace(HIDDEN, "x"), is_prose=True, is_in_alert=True))
@@ -120,9 +119,6 @@ def mask_attribute(element: _Element, attribute: str = "value") -> str:
     if value != PLACEHOLDER and is_secret(_name_of(element, attribute)):
         return HIDDEN
     return _replace(value, _find_in_attribute(element, attribute))
-
-
-redact_pair_value = mask_attribute
 
 
 def redact_tree(
@@ -299,6 +295,13 @@ def redact_named_values(text: str, names: Iterable[str] = SECRET_NAMES, *, is_xm
     return _replace(text, [*_find_secrets(text), *_find_named(text, tuple(names), "=:")])
 
 
+def redact_file(text: str, names: Iterable[str] = SECRET_NAMES) -> str:
+    """Redact a host's configuration file or log as `redact_named_values` does, and the key in a corosync.conf."""
+    if "totem" in text:
+        text = re.sub(r"(?m)^([ \t]*key[ \t]*:[ \t]*).*$", rf"\1{HIDDEN}", text)
+    return redact_named_values(text, names)
+
+
 def redact_known_values(text: str, secrets: Iterable[str]) -> str:
     """Redact values that are known to be secret wherever they appear, also if they are escaped for XML or a URL."""
     spans: list[_Span] = []
@@ -324,13 +327,13 @@ def redact_data(data: Any) -> Any:
     return redact_configuration(data) if isinstance(data, str) else data
 
 
-def redact_diff(lines: Iterable[str], *texts: tuple[str, str] | str) -> list[str]:
+def redact_diff(lines: Iterable[str], *texts: tuple[str, str]) -> list[str]:
     """Redact the lines of a unified diff, given each compared text with and without its secrets.
 
     A changed secret still shows as a changed line.
     """
     shown: dict[str, str] = {}
-    for plain, redacted in ((each, redact_configuration(each)) if isinstance(each, str) else each for each in texts):
+    for plain, redacted in texts:
         replacements = iter(redacted.splitlines())
         for line in plain.splitlines():
             replacement = next(replacements, HIDDEN)

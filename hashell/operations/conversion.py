@@ -92,7 +92,7 @@ def convert_event(event: Event) -> results.Event:
 
 def convert_report(report: Report) -> results.Health:
     """Convert an internal health check report to the API's `Health` result, with secrets masked."""
-    checks = ({name: redact_configuration(value) for name, value in check.as_dict().items()} for check in report.checks)
+    checks = (check.as_dict() for check in report.checks)
     return results.Health(str(report.state), tuple(results.Check(**fields) for fields in checks))
 
 

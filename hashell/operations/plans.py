@@ -15,7 +15,7 @@ from hashell.authoring.declarative_config.comparison import index_objects
 from hashell.authoring.declarative_config.reconciliation import Leftovers
 from hashell.authoring.declarative_config.revisions import format_version
 from hashell.authoring.declarative_config.runtime_values import list_volatile_pairs
-from hashell.authoring.declarative_config.secret_masking import build_masked_copy, list_changed_secrets, mask_attribute
+from hashell.authoring.declarative_config.secret_masking import build_masked_copy, list_changed_secrets
 from hashell.authoring.declarative_config.text_editing import compute_revision
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.configuration import Configuration
@@ -23,7 +23,7 @@ from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.hazards import Hazard
-from hashell.model.secrets import HIDDEN
+from hashell.model.secrets import HIDDEN, mask_attribute
 from hashell.operations.context import Context
 from hashell.operations.conversion import convert_diagnostics
 from hashell.operations.errors import Refused

@@ -18,7 +18,6 @@ from hashell.authoring.declarative_config.comparison import Key, identify
 from hashell.authoring.declarative_config.reconciliation import Leftovers, reconcile
 from hashell.authoring.declarative_config.revisions import Revision
 from hashell.authoring.declarative_config.runtime_values import find_lost_constraints
-from hashell.authoring.declarative_config.secret_masking import mask_attribute
 from hashell.authoring.declarative_config.text_editing import apply_edited, render_editable
 from hashell.authoring.record_keeping import check_adoptions
 from hashell.authoring.validation import downgrade_to_warning
@@ -31,7 +30,7 @@ from hashell.grammar.parse.parser import CrmParser, ParseResult
 from hashell.grammar.syntax_tree import PROPERTY_LIKE, Statement, attributes, substitute
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
-from hashell.model.secrets import is_secret
+from hashell.model.secrets import is_secret, mask_attribute
 from hashell.model.text.input_limits import MAX_TEXT_BYTES, InputTooLarge, check_statements
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true

@@ -72,9 +72,9 @@ def _run_complete_line(session: Session, line: LogicalLine) -> ExitCode:
 
 
 def _redact(line: LogicalLine) -> str:
-    from hashell.model.secrets import redact_secret_argument  # most commands never print their line
+    from hashell.model.secrets import redact_command  # most commands never print their line
 
-    return redact_secret_argument(line.text)
+    return redact_command(line.text)
 
 
 def run_reporting_errors(session: Session, work: Callable[[], ExitCode]) -> ExitCode:

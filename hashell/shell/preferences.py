@@ -92,9 +92,7 @@ PREFERENCES: dict[str, Preference] = {
         Preference("core.debug", "no", "print debugging details", _BOOLEAN),
         Preference("core.force", "no", "answer yes to all prompts", _BOOLEAN),
         Preference(
-            "core.obscure_pattern",
-            "passw*",
-            "parameter names whose values are redacted: globs separated by spaces or |",
+            "core.obscure_pattern", "passw*", "further names whose values are redacted: globs separated by spaces or |"
         ),
         Preference(
             "color.style",

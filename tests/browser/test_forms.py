@@ -22,7 +22,7 @@ def test_an_edit_keeps_the_masked_secret(site, console):
     expect(console.page.locator("img[src=x]")).to_have_count(0)
     console.button("More").click()
     console.audit("resource")
-    assert "hunter2" in site.shell("configure", "show", "xml", "mail")
+    assert "hunter2" in site.shell("configure", "save", "xml", "mail", "-")
 
 
 def test_the_plan_names_a_changed_password(console):
@@ -89,7 +89,7 @@ def test_a_new_resource_is_validated_planned_and_started(site, console):
     expect(console.plan).not_to_contain_text("swordfish")
     console.confirm()
     expect(console.row("cache")).to_contain_text("Started")
-    assert "swordfish" in site.shell("configure", "show", "xml", "cache")
+    assert "swordfish" in site.shell("configure", "save", "xml", "cache", "-")
 
 
 def test_a_ticket_is_granted_and_revoked_and_a_deletion_is_rolled_back(site, console):

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from hashell.grammar.selectors import changed_statements
+from hashell.model.operation import OperationResult
+from hashell.model.result_codes import ExecStatus
+from hashell.shell.agent_calls import AgentJob, run_local_job
 from hashell.shell.commands.configure.external_editor import edit
 from hashell.shell.session import Options, Session
 from tests.grammar.constraint_text.constraints import configured
@@ -127,6 +132,15 @@ def test_a_mask_that_is_already_stored_blocks_no_other_change(hashell: Hashell, 
     assert hashell("configure", "primitive", "other", "ocf:pacemaker:Dummy").code == 0
     assert hashell("-F", "configure", "set", "plain.fake", "2").code == 0
     assert hashell("configure", "verify").code != 0
+
+
+def test_an_agent_that_runs_from_the_shell_cannot_print_its_password() -> None:
+    async def run(job: AgentJob) -> OperationResult:
+        return OperationResult(1, ExecStatus.DONE, reason="Hush1 was rejected", output="tried Hush2")
+
+    job = AgentJob(Mock(), "db", "validate-all", 1.0, params={"passwd": "Hush1", "url": "db://u:Hush2@db1"})
+    result = run_local_job(Mock(run=asyncio.run), Mock(run=run), job)
+    assert (result.reason, result.output) == ("****** was rejected", "tried ******")
 
 
 @pytest.fixture

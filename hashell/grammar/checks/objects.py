@@ -51,7 +51,6 @@ from hashell.grammar.diagnostics import (
     UnusableValue,
 )
 from hashell.grammar.editable_cib import object_id
-from hashell.grammar.render.attribute_sets import Style
 from hashell.grammar.syntax_tree import attributes, iter_own_elements, keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
@@ -151,7 +150,7 @@ def check_redacted_values(config: Configuration, element: Element) -> Iterator[D
             if HIDDEN not in value:
                 continue
             name = inner.get("name", inner.tag) if attribute == "value" else attribute
-            if is_redacted_value(name, value) or (value == HIDDEN and Style(config.obscure).hides(name, value)):
+            if is_redacted_value(value) and (value != HIDDEN or attribute != "description"):
                 yield _error(
                     element,
                     f"{name} {'is' if value == HIDDEN else 'contains'} {HIDDEN}, the placeholder for a redacted secret",

@@ -22,9 +22,6 @@ class Style:
     referenced: frozenset[str] = frozenset()
     complete: bool = False  # include the ids of all referenced sets and values, even those that `show` omits
 
-    def hides(self, name: str, value: str) -> bool:
-        return False
-
 
 @dataclass
 class RenderedStatement:

@@ -190,11 +190,12 @@ def _commands() -> tuple[Command, ...]:
         Command("show", "configure.working_copy:show", "show the configuration", (_SPEC,),
                 "show [xml] [SPEC…]\n\nSPEC: an id or glob, type:KIND, tag:TAG, related:ID, changed, obscure:GLOB;\n"
                 "joined by `and` and `or`.\n\nExamples:\n    show type:primitive\n    show related:web\n"
-                "    show changed", read_only=True, example="show related:web", crmsh="same"),
+                "    show changed", read_only=True, example="show related:web",
+                crmsh="other: redacts all passwords, also in XML; `save` keeps them"),
         Command("edit", "configure.external_editor:edit", "edit configuration objects in your editor", (_SPEC,),
                 "edit [xml] [SPEC…]\n\nOpens the objects in $EDITOR and applies your changes to the working copy. "
                 "Removing a statement\ndeletes its object.", example="edit web", needs="terminal",
-                crmsh="same"),
+                crmsh="other: passwords are masked, and keep their values"),
         Command("verify", "configure.working_copy:verify",
                 "check the configuration, with uncommitted changes, for errors", (),
                 "verify\n\nChecks all objects as a commit would.", read_only=True, example="verify",
@@ -261,8 +262,8 @@ def _commands() -> tuple[Command, ...]:
                     "nothing; with -F it adds the file's objects, as crmsh always does"),
         Command("save", "configure.working_copy:save", "write the configuration to a file",
                 (Argument("WORDS", "specs", optional=True, repeat=True), Argument("FILE", "files")),
-                "save [xml] [SPEC…] FILE", example="save backup.crm",
-                crmsh="same"),
+                "save [xml] [SPEC…] FILE\n\nThe file contains the passwords, so only you can read it.",
+                example="save backup.crm", crmsh="same"),
     )  # fmt: skip
 
 

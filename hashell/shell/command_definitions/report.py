@@ -27,7 +27,7 @@ REPORT_OPTIONS = (
     Option("-d", "write the report as a directory instead of an archive"),
     Option("-E", "add this log file to the report; may be a glob pattern", "FILE", completer="files"),
     Option("-e", "leave files with this name out of the report; may be a glob pattern", "FILE"),
-    Option("-p", "redact the values of parameters that match PATTERN, besides passw* and secret*", "PATTERN"),
+    Option("-p", "redact the values of parameters that match PATTERN, besides the passwords", "PATTERN"),
     Option("-s", "accepted for compatibility with crmsh; secrets are always redacted"),
     Option("-Q", "create the report faster by skipping the system information"),
     Option("-Z", "overwrite an existing report"),

@@ -12,6 +12,7 @@ from hashell.client.sources import LiveSource, find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import redact_file
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -195,7 +196,7 @@ def _print_cpg(session: Session, settings: NodeSettings) -> None:
 def show(session: Session, words: list[str]) -> None:
     path = _settings(session).corosync_conf
     try:
-        session.out(read_text(path).rstrip("\n"))
+        session.out(redact_file(read_text(path)).rstrip("\n"))
     except OSError as error:
         raise HashellError(UnreadableFile(path=str(path), reason=error.strerror or str(error))) from None
 

@@ -36,7 +36,7 @@ def _in_maintenance(session: Session, element: etree._Element) -> bool:
 
 def action(session: Session, words: list[str]) -> ExitCode:
     """Run an agent action on this host with the resource's configured parameters, bypassing the cluster."""
-    from hashell.shell.agent_calls import build_local_job
+    from hashell.shell.agent_calls import build_local_job, run_local_job
 
     name, what = words[0], words[1]
     if words[2:] == ["ssh"]:
@@ -55,7 +55,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
             reason="maintenance-required",
         )
     job = build_local_job(element, what, 60.0)
-    result = session.run(session.workspace.agents.registry.run(job))
+    result = run_local_job(session, session.workspace.agents.registry, job)
     session.connection.count_change()
     for text in (result.output.strip(), result.reason):
         if text:

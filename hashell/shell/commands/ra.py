@@ -105,6 +105,7 @@ def _print_columns(session: Session, names: list[str]) -> None:
 def validate(session: Session, words: list[str]) -> ExitCode:
     """Run an agent's validate-all action with the given NAME=VALUE parameters."""
     from hashell.ra.agent_types import AgentId, AgentJob
+    from hashell.shell.agent_calls import run_local_job
 
     agents = ClusterAgents(session.connection)
     agent = AgentId(*resolve_agent_name(agents, words[0]))
@@ -114,7 +115,7 @@ def validate(session: Session, words: list[str]) -> ExitCode:
         if name not in known:
             raise failed(f"{agent} has no parameter {name}", f"ra info {words[0]}", reason="no-such-parameter")
     job = AgentJob(agent, "hashell-validate", "validate-all", 60.0, params=params)
-    result = session.run(agents.registry.run(job))
+    result = run_local_job(session, agents.registry, job)
     for text in (result.output.strip(), result.reason):
         if text:
             session.out(text)

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import bz2
 import os
-import re
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.secrets import HIDDEN, list_secret_values, redact_known_values, redact_named_values, redact_tree
+from hashell.model.secrets import list_secret_values, redact_file, redact_known_values, redact_named_values, redact_tree
 from hashell.model.text.xml_format import decompress_cib, parse
 
 
@@ -53,6 +52,4 @@ def _redact_file(path: Path, patterns: Collection[str], secrets: Collection[str]
         return b""  # half written
     # Bytes that are not text pass unchanged: a log has NUL bytes after a power loss, and may still quote a password.
     text = data.decode("utf-8", "surrogateescape")
-    if path.name == "corosync.conf":
-        text = re.sub(r"(?m)^(\s*key\s*:\s*).*$", rf"\1{HIDDEN}", text)
-    return redact_named_values(redact_known_values(text, secrets), patterns).encode("utf-8", "surrogateescape")
+    return redact_file(redact_known_values(text, secrets), patterns).encode("utf-8", "surrogateescape")

@@ -14,6 +14,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
+from hashell.authoring.declarative_config.secret_masking import restore_secrets_by_id
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
 from hashell.authoring.record_keeping import is_same_configuration, keep_records
 from hashell.client.diagnostics import NotConnected, Note, Warned, failed
@@ -25,6 +26,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import redact_diff
 from hashell.model.text.xml_format import pretty
 from hashell.operations.commit import Commit, deliver_secrets, needs_secrets, warn_of_unfit_hosts
 from hashell.operations.shadows import (
@@ -313,7 +315,9 @@ def _build_replacement(path: Path, wanted: etree._Element) -> Callable[[Cib], No
     def take(cib: Cib) -> None:
         present = cib.root.find("configuration")
         if present is not None:
-            cib.root.replace(present, copy.deepcopy(configuration))
+            replacement = copy.deepcopy(configuration)
+            restore_secrets_by_id(replacement, present)  # the shadow CIB may come from a report
+            cib.root.replace(present, replacement)
         if schema := wanted.get("validate-with"):
             cib.root.set("validate-with", schema)
 
@@ -322,9 +326,12 @@ def _build_replacement(path: Path, wanted: etree._Element) -> Callable[[Cib], No
 
 def diff(session: Session, words: list[str]) -> None:
     path = _require_shadow(session, _current_shadow(session, words))
-    ours = Configuration(session.run(fetch_cib(FileSource(path)))).show(reveal=True).splitlines()
-    theirs = Configuration(_read_origin(session)).show(reveal=True).splitlines()
-    for line in list(difflib.unified_diff(theirs, ours, lineterm=""))[2:]:
+    configs = Configuration(_read_origin(session)), Configuration(session.run(fetch_cib(FileSource(path))))
+    for config in configs:
+        config.obscure = session.obscure_patterns()
+    old, new = (config.show_both() for config in configs)
+    lines = difflib.unified_diff(old[0].splitlines(), new[0].splitlines(), lineterm="")
+    for line in redact_diff(lines, old, new)[2:]:
         session.out(line)
 
 

@@ -14,6 +14,7 @@ from hashell.deploy.corosync.conf_updates import check_current
 from hashell.deploy.node_files import install_file, read_files
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import redact_diff, redact_file
 from hashell.model.text.input_limits import InputTooLarge
 from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
@@ -97,8 +98,9 @@ def print_differences(
         return
     different = False
     for name, data in texts.items():
-        one, other = (text.decode("utf-8", "replace").splitlines() for text in (base[1], data))
-        for line in difflib.unified_diff(one, other, base[0], name, lineterm=""):
+        one, other = (text.decode("utf-8", "replace") for text in (base[1], data))
+        lines = difflib.unified_diff(one.splitlines(), other.splitlines(), base[0], name, lineterm="")
+        for line in redact_diff(lines, (one, redact_file(one)), (other, redact_file(other))):
             session.out(line)
             different = True
     if not different:

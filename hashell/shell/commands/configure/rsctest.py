@@ -11,7 +11,7 @@ from hashell.model.operation import OperationResult
 from hashell.model.query import CibQuery
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings, embedded_dir
-from hashell.shell.agent_calls import build_local_job
+from hashell.shell.agent_calls import build_local_job, run_local_job
 from hashell.shell.session import Session
 
 _RUNNING = (0, 8)
@@ -116,7 +116,7 @@ def _test_node(session: Session, registry: AgentRegistry, primitives: list[Eleme
 
 
 def _run(session: Session, registry: AgentRegistry, element: Element, action: str) -> OperationResult:
-    return session.run(registry.run(build_local_job(element, action, _SECONDS)))
+    return run_local_job(session, registry, build_local_job(element, action, _SECONDS))
 
 
 def _report_result(

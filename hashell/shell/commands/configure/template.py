@@ -11,6 +11,7 @@ from hashell.atomicfile import write_atomically
 from hashell.authoring.wizards import Wizard, is_wizard, load_wizard, wizard_names
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.statements import Mode
+from hashell.model.secrets import redact_configuration
 from hashell.shell.commands.configure.external_editor import editor_command
 from hashell.shell.commands.configure.load_command import apply_loaded
 from hashell.shell.commands.script.wizards import parse_assignments
@@ -149,7 +150,7 @@ def generate(name: str) -> str:
 
 
 def show(session: Session, words: list[str]) -> None:
-    session.out(generate(_selected_name(session, words)).rstrip("\n"))
+    session.out(redact_configuration(generate(_selected_name(session, words))).rstrip("\n"))
 
 
 def load(session: Session, words: list[str]) -> None:

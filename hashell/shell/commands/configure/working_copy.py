@@ -98,7 +98,7 @@ def get_property(session: Session, words: Arguments) -> None:
 
 
 def validate_all(session: Session, words: list[str]) -> ExitCode:
-    from hashell.shell.agent_calls import build_local_job
+    from hashell.shell.agent_calls import build_local_job, run_local_job
 
     element = session.workspace.config.get(words[0])
     if element.tag != "primitive":
@@ -106,7 +106,7 @@ def validate_all(session: Session, words: list[str]) -> ExitCode:
             f"{words[0]} is not a primitive", "validate-all applies only to primitives", reason="not-a-primitive"
         )
     job = build_local_job(element, "validate-all", 60.0)
-    result = session.run(session.workspace.agents.registry.run(job))
+    result = run_local_job(session, session.workspace.agents.registry, job)
     if int(result.rc) == 0:
         session.note(f"{job.agent} accepts the parameters of {words[0]}")
         return ExitCode.OK

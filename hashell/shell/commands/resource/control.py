@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fnmatch import fnmatchcase
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -12,7 +11,7 @@ from hashell.grammar.edit import agent_tracing, meta_attributes, nvpairs
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.secrets import HIDDEN, redact_pair_value
+from hashell.model.secrets import redact_value
 from hashell.operations.actions import Action, require_known
 from hashell.operations.goals import Goal, State
 from hashell.shell.commands.actions import apply_edit, run_actions
@@ -228,8 +227,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         pair = nvpairs.find_pair(cib.resource(name), tag, attribute)
         holder = pair.getparent() if pair is not None else None
         if pair is not None and holder is not None:
-            obscured = any(fnmatchcase(attribute, pattern) for pattern in session.obscure_patterns())
-            value = HIDDEN if obscured else redact_pair_value(pair)
+            value = redact_value(attribute, pair.get("value", ""), session.obscure_patterns())
             session.output.print_report(
                 f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={value}"
             )
@@ -239,7 +237,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         if pair is None:
             session.note(f"{label} '{attribute}' of {name} is not set")
             return
-        session.output.print_value(pair.get("value", ""))
+        session.output.print_value(session.output.redact_on_terminal(attribute, pair.get("value", "")))
     elif verb == "delete" and len(words) == 3:
         apply_edit(session, lambda c: nvpairs.delete_parameter(c, name, attribute, tag=tag))
         session.out(f"Deleted '{name}' option: name={attribute}")

@@ -9,6 +9,7 @@ from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import UnreadableFile
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.secrets import redact_configuration, redact_diff
 from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_ERRORS
 from hashell.shell.command_options import Arguments
@@ -60,7 +61,8 @@ def fmt(session: Session, words: Arguments) -> ExitCode:
             continue
         differs = True
         if words.has("--diff"):
-            for line in difflib.unified_diff(text.splitlines(), result.splitlines(), path, path, lineterm=""):
+            lines = difflib.unified_diff(text.splitlines(), result.splitlines(), path, path, lineterm="")
+            for line in redact_diff(lines, *((each, redact_configuration(each)) for each in (text, result))):
                 session.out(line)
         elif words.has("--check"):
             session.out(f"{path} is not formatted")

@@ -179,6 +179,17 @@ class Configuration:
     text: str
     revision: str  #: identifies this text in `Cluster.edit`
 
+    def __eq__(self, other: object) -> bool:
+        """Compare the texts and their secrets. The same configuration can have several revisions."""
+        from hashell.authoring.declarative_config.revisions import Revision  # slow to import
+
+        if not isinstance(other, Configuration):
+            return NotImplemented
+        return self.text == other.text and Revision.parse(self.revision).matches(other.revision)
+
+    def __hash__(self) -> int:
+        return hash(self.text)
+
 
 @dataclass(frozen=True)
 class Change:

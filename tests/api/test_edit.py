@@ -56,6 +56,7 @@ def test_a_changed_password_makes_the_revision_stale(site: api.Cluster, cib_file
     shown = site.configuration()
     (change,) = edit(site, "******", "first").changes
     assert change.secrets == ("passwd",) and site.configuration().text == shown.text
+    assert site.configuration() != shown
     with pytest.raises(api.HashellError) as error:
         site.edit(shown.text.replace("******", "second"), shown.revision, allow=api.DISRUPTIONS)
     assert error.value.exit_code == 103 and '"first"' in cib_file.read_text()

@@ -45,12 +45,16 @@ class Revision(NamedTuple):
         mac = hmac.new(_KEY, json.dumps(secrets).encode(), "sha256").hexdigest()[:16]
         return cls(compute_revision(text), format_version(cib), mac)
 
+    @classmethod
+    def parse(cls, revision: str) -> Revision:
+        return cls(*revision.split("-", 2))
+
     def __str__(self) -> str:
         return "-".join(filter(None, self))
 
     def matches(self, earlier: str) -> bool:
         """Return whether neither the text nor its secrets have changed since the `earlier` revision."""
-        digest, version, mac, *_ = *earlier.split("-"), "", ""
+        digest, version, mac = self.parse(earlier)
         return digest == self.digest and (version == self.version or mac == self.mac)
 
 

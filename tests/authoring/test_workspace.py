@@ -137,17 +137,6 @@ def test_deleting_a_group_reports_unchanged_members_that_it_separates(path: Path
     assert apart in [each.text() for each in space.findings()[1]]
 
 
-def test_existing_unsafe_clone_only_warns_on_an_unrelated_change(path: Path) -> None:
-    user = User(insists=True)
-    space = open_workspace(path, user)
-    write(space, "primitive vip IPaddr2 params ip=192.0.2.9\nclone all vip")
-    assert commit(space) and user.asked
-    space = open_workspace(path, user := User())
-    with space.change():
-        etree.SubElement(space.config.get("all").find("meta_attributes"), "nvpair", id="n", name="notify", value="true")
-    assert commit(space) and not user.asked and any("on several nodes at once" in text for text in user.told)
-
-
 def test_redaction_placeholder_is_refused_as_a_value(path: Path) -> None:
     """Users copy lines with the placeholder from output in which secrets are redacted."""
     user = User()

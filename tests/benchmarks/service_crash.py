@@ -138,6 +138,7 @@ def _start_cluster(*, real: bool) -> Iterator[Host]:
             else:
                 peerlab.make_ours_with_systemd(host, len(hosts), _TOKEN_MS)
             host.run("hostname", host.name, check=True)
+            host.run("systemctl", "disable", "nginx", check=True)
             host.write("/etc/nginx/nginx.conf", _NGINX.format(name="nginx", port=80))
             host.write("/etc/nginx/agent.conf", _NGINX.format(name="agent", port=8080))
             host.start_unit("pacemaker" if real else "hashelld")

@@ -107,6 +107,7 @@ class Cluster:
         for host in self.hosts:
             peerlab.boot(host.number)
             stack.equip(host)
+            host.run("systemctl", "disable", "nginx", check=True)
             host.write("/etc/corosync/corosync.conf", peerlab.peerlab("conf", str(NODES), "udpu", "1000"))
             host.write("/var/www/html/index.html", f"this is {host.name}\n")
         peerlab.peerlab("host", str(VISITOR.number), peerlab._image())

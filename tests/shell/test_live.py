@@ -40,7 +40,8 @@ def test_commit_and_health_report_unsafe_timing(live):
         assert live("-w", "cluster", "wait_for_startup", "60").code == 0
         options = ("stonith-enabled=true", "stonith-watchdog-timeout=10s", "no-quorum-policy=ignore")
         remedy = "no-quorum-policy=stop"
-        committed = live("configure", "property", *options)
+        assert live("-F", "configure", "property", *options).code == 11
+        committed = live("--accept-risk=unsafe-timing", "configure", "property", *options)
         assert committed.code == 0 and remedy in committed.err
         health = live("cluster", "health").out.splitlines()
         assert any(line.startswith("PROBLEM") and remedy in line for line in health)

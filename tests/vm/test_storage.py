@@ -135,10 +135,10 @@ def test_handler_of_drbd_utils_loses_no_write_with_the_advised_timeouts(clusters
     pair.run("hashell resource param power set pcmk_delay_base 10s")  # as in the fencing recipe
     assert pair.check_timeouts("node1") == {"node1": "ok", "node2": "ok"}
 
-    pair.run("hashell corosync set totem.token 30000")
-    pair.run("hashell corosync set totem.token_retransmits_before_loss_const 10")
-    assert "--dc-timeout" in pair.run("hashell corosync push; hashell corosync reload 2>&1")
+    assert "--dc-timeout" in pair.run("! hashell corosync set totem.token 30000 2>&1")
     pair.set_handler_timeouts(CLOUD_HANDLER_TIMEOUT, "node1")
+    pair.run("hashell corosync set totem.token 30000 totem.token_retransmits_before_loss_const 10")
+    pair.run("hashell corosync push; hashell corosync reload")
     pair.set_handler_timeouts(FORMER_HANDLER_TIMEOUT, "node2")
     assert pair.check_timeouts("node1") == {"node1": "ok", "node2": "problem"}
     pair.set_handler_timeouts(CLOUD_HANDLER_TIMEOUT, "node2")

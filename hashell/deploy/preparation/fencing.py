@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencing.targets import normalize_address
 from hashell.client.host import Host, last_line
 from hashell.client.secrets.files import Copy, read_copies, write_copies
 from hashell.client.secrets.value_reader import STDIN, read_value, validate_value
@@ -120,7 +121,7 @@ class PowerFencing(Preparation):
             return f"names {unknown[0]}, which is not a node"
         if missing := [name for name in self.site.hosts if name not in self.controllers]:
             return f"has no address for {', '.join(missing)}"
-        addresses = list(self.controllers.values())
+        addresses = list(map(normalize_address, self.controllers.values()))
         if shared := [address for address in addresses if addresses.count(address) > 1]:
             return f"has the address {shared[0]} more than once"
         return ""

@@ -37,7 +37,8 @@ def cluster(lab: None) -> Iterator[FencedLab]:
         common = fenced.parameters()
         board = ";".join(f"node{n}:{SYSTEMS}/{n}" for n in (1, 2, 3))
         text = CONFIG.format(web=WEB, common=common, board=board, systems=SYSTEMS, spare=SPARE)
-        fenced.configure(text + "".join(POWER.format(n=n, common=common, systems=SYSTEMS) for n in (1, 2, 3)))
+        text += "".join(POWER.format(n=n, common=common, systems=SYSTEMS) for n in (1, 2, 3))
+        fenced.configure(text, "--accept-risk=same-fence-target")  # `spare` has one system for all nodes
         wait_for("web and the devices started", lambda: mon(fenced.hosts[0]).count("Started node") == 4)
         yield fenced
 

@@ -199,11 +199,13 @@ def test_cleanup_after_a_crash_causes_no_second_boot(scenario: Scenario) -> None
     scenario.check_no_failure()
 
 
-def test_script_is_warned_of_a_move_that_reboots_the_guest(scenario: Scenario) -> None:
+def test_script_must_accept_a_move_that_reboots_the_guest(scenario: Scenario) -> None:
     source, spare = scenario.owner, scenario.spare
     spare.run("umount", MOUNT_POINT, check=True)
+    words = ("resource", "move", "guest", spare.name)
+    assert "--accept-risk unfit-target" in source.run("hashell", *words, timeout=400).stderr
     with scenario.expect(source, boots=1):
-        result = source.run("hashell", "resource", "move", "guest", spare.name, timeout=400)
+        result = source.run("hashell", "--accept-risk=unfit-target", *words, timeout=400)
         assert f"{MOUNT_POINT}/{DISK}" in result.stderr
     mount_storage(spare)
     with scenario.expect(source):

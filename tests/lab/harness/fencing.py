@@ -68,9 +68,10 @@ class FencedLab:
             "ssl_insecure=1"
         )
 
-    def configure(self, text: str) -> None:
+    def configure(self, text: str, *options: str) -> None:
         self.hosts[0].write("/root/config.crm", text)
-        done = self.hosts[0].run("hashell", "-F", "configure", "load", "update", "/root/config.crm", timeout=120)
+        words = ("hashell", "-F", *options, "configure", "load", "update", "/root/config.crm")
+        done = self.hosts[0].run(*words, timeout=120)
         assert done.returncode == 0 and "Traceback" not in done.stderr, done.stderr
 
     # --- states

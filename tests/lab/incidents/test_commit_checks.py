@@ -1,4 +1,4 @@
-"""A commit warns of a cluster that cannot fail over: nginx is installed only on node1, and enabled there."""
+"""A commit finds a cluster that cannot fail over: nginx is installed only on node1, and enabled there."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from hashell.model.exit_codes import ExitCode
 from tests.lab.harness.peerlab import Host
 from tests.lab.harness.website import Website, run
 
@@ -17,7 +18,8 @@ MISSING, ENABLED = "node2 cannot run web-server", "node1 starts web-server at bo
 _FILES = "usr/lib/systemd/system/nginx.service usr/sbin/nginx etc/init.d/nginx"
 _UNINSTALL = f"tar -C / -cf /root/nginx.tar --remove-files {_FILES}; systemctl daemon-reload"
 _INSTALL = "tar -C / -xf /root/nginx.tar; systemctl daemon-reload"
-LOAD = ("configure", "load", "update", FILE)
+ACCEPT = "--accept-risk=starts-at-boot"
+LOAD = (ACCEPT, "configure", "load", "update", FILE)
 
 
 @pytest.fixture(scope="module")
@@ -39,8 +41,10 @@ def is_configured() -> bool:
     return "web-server" in run(FIRST, "configure", "show")
 
 
-@pytest.mark.parametrize("words", [LOAD, ("apply", FILE)], ids=" ".join)
-def test_commit_warns_once_and_succeeds(words: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("words", [LOAD, (ACCEPT, "apply", FILE)], ids=" ".join)
+def test_commit_needs_the_risk_accepted_and_then_warns_once(words: tuple[str, ...]) -> None:
+    refused = FIRST.run("hashell", "-F", *words[1:])
+    assert refused.returncode == ExitCode.REFUSED and ENABLED in refused.stderr and not is_configured()
     output = run(FIRST, *words)
     assert (output.count(MISSING), output.count(ENABLED)) == (1, 1), output
     assert is_configured()
@@ -48,7 +52,7 @@ def test_commit_warns_once_and_succeeds(words: tuple[str, ...]) -> None:
 
 
 @pytest.mark.parametrize(
-    "words", [("--dry-run", *LOAD), ("apply", "--check", FILE), ("-f", "/root/plan")], ids=" ".join
+    "words", [("--dry-run", *LOAD), (ACCEPT, "apply", "--check", FILE), ("-f", "/root/plan")], ids=" ".join
 )
 def test_preview_warns(words: tuple[str, ...]) -> None:
     FIRST.write("/root/plan", f"configure\nload update {FILE}\ncommit --plan\n")
@@ -60,14 +64,14 @@ def test_preview_warns(words: tuple[str, ...]) -> None:
 def test_shadow_is_checked_only_when_it_is_committed() -> None:
     run(FIRST, "cib", "new", "draft")
     assert MISSING not in run(FIRST, "-c", "draft", *LOAD)
-    assert MISSING in run(FIRST, "cib", "commit", "draft")
+    assert MISSING in run(FIRST, ACCEPT, "cib", "commit", "draft")
 
 
-def test_user_without_root_is_not_warned() -> None:
+def test_user_without_root_is_judged_by_the_local_host() -> None:
     FIRST.write("/tmp/web.crm", CONFIGURATION)
     user = ("setpriv", "--reuid", "hacluster", "--regid", "haclient", "--init-groups", "env", "HOME=/tmp")
-    result = FIRST.run(*user, "hashell", "configure", "load", "update", "/tmp/web.crm", check=True)
-    assert "node2" not in result.stdout + result.stderr and is_configured()
+    result = FIRST.run(*user, "hashell", *LOAD[:-1], "/tmp/web.crm", check=True)
+    assert ENABLED in result.stderr and "node2 was not inspected" in result.stderr and is_configured()
     summary = FIRST.run(*user, "hashell", "simulate", "-L", "--survive", "1", check=True).stdout
     assert "provided that the resources can start on node1, node2" in summary
 
@@ -82,7 +86,7 @@ def test_host_that_hangs_is_reported_in_time() -> None:
         SECOND.run("systemctl", "kill", "-s", "CONT", "ssh", check=True)
     print(f"{seconds:.1f} s: {output}")
     assert output.count("node2 was not inspected") == 1 and ENABLED in output
-    assert seconds < 9  # SSH itself gives up after 10 s
+    assert seconds < 15  # 5 s before and after the commit, while SSH gives up after 10 s each time
 
 
 def test_summaries_agree_with_the_warnings() -> None:
@@ -99,7 +103,7 @@ def test_remedies_end_the_warnings() -> None:
     FIRST.run("systemctl", "disable", "nginx.service", check=True)
     SECOND.run("sh", "-ec", _INSTALL, check=True)
     try:
-        assert "warning" not in run(FIRST, "-w", *LOAD)
+        assert "warning" not in run(FIRST, "-w", *LOAD[1:])
         assert "nothing is down in any of them." in run(FIRST, "simulate", "-L", "--survive", "1")
     finally:
         FIRST.run("systemctl", "enable", "nginx", check=True)

@@ -112,7 +112,7 @@ def test_geo_cluster_is_set_up_with_four_commands(sites: Sites) -> None:
     shell(sites.arbitrator, "cluster", "geo_init_arbitrator", "-c", "node1")
     for site in (sites.paris, sites.rome):
         site.write("/root/shop.crm", SERVICE)
-        shell(site, "configure", "load", "update", "/root/shop.crm")
+        shell(site, "--accept-risk=unsafe-timing", "configure", "load", "update", "/root/shop.crm")  # see TIMES
         sites.start_booth(site)
     assert sites.oracle.where("shop") == []
 

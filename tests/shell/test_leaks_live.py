@@ -40,7 +40,7 @@ LOG = "".join(
         "web ran ipmitool -U admin -P HushIpmi, mysql -pHushMysql and tool --password HushOption",
     )
 )
-FAILURE = 'operation="start" exit-reason="HushFence was rejected by db://u:HushReason@db1"'
+FAILURE = 'operation="start" exit-reason="HushMeta was rejected by db://u:HushReason@db1"'
 
 COMMANDS = {
     name_of(path, command): (path, command)

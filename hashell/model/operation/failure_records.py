@@ -45,10 +45,14 @@ def read_output(entry: etree._Element) -> str:
     return extract_excerpt(entry.get(OUTPUT, "")) if entry.get(OUTPUT_RUN) == identify_run(entry) else ""
 
 
-def read_exit_reason(entry: etree._Element) -> str:
-    """Return a history entry's exit reason for display. Pacemaker's executor stores it with any password in it."""
-    reason = entry.get("exit-reason", "")
-    return reason and redact_log_line(reason, list_secret_values(entry.getroottree().getroot()))
+def read_exit_reason(entry: etree._Element, resource: etree._Element | None = None) -> str:
+    """Return a history entry's exit reason for display. Pacemaker's executor stores it with any password in it.
+
+    If the `resource` is given, only its passwords are looked for, which is faster than reading the whole CIB.
+    """
+    if not (reason := entry.get("exit-reason", "")):
+        return ""
+    return redact_log_line(reason, list_secret_values(entry.getroottree().getroot() if resource is None else resource))
 
 
 def read_reason(entry: etree._Element) -> str:

@@ -158,6 +158,14 @@ def test_health_fails_for_each_stored_value_until_it_is_corrected(hashell: Hashe
     assert list_problems() == []
 
 
+def test_stored_duplicate_does_not_block_a_new_value(hashell: Hashell, cib_file: Path) -> None:
+    twice = "".join(f'<nvpair id="m{n}" name="priority" value="1"/>' for n in range(2))
+    resource = STORED.replace('<nvpair id="m1" name="target_role" value="Stopped"/>', twice)
+    cib_file.write_text(cib_file.read_text().replace("<resources/>", f"<resources>{resource}</resources>"))
+    assert hashell("resource", "meta", "old", "set", "priority", "2").code == 0
+    assert "priority=2" in show(hashell) and "priority=1" not in show(hashell)
+
+
 def test_shadow_cib_is_judged_when_it_is_committed(hashell: Hashell, cib_file: Path) -> None:
     shadow = cib_file.read_text().replace("<resources/>", f"<resources>{STORED}</resources>")
     cib_file.with_name("shadow.next").write_text(shadow)

@@ -289,7 +289,9 @@ def test_existing_invalid_value_does_not_block_other_changes(hashell: Hashell, c
     refused = hashell(*bad)
     assert refused.code == 1 and "interval of its monitor operation cannot be 'abc'" in refused.err
     assert 'id="y"' not in cib_file.read_text()
-    assert hashell("-F", *bad).code == 0
+    assert hashell("-F", *bad).code == 1
+    assert hashell(*bad[:-2], "interval=77s", "timeout=78s").code == 0
+    cib_file.write_text(cib_file.read_text().replace('"77s"', '"abc"').replace('"78s"', '"soon"'))
     changed = hashell("configure", "set", "y.monitor.timeout", "30s")
     assert changed.code == 0 and "warning: y: interval of its monitor operation cannot be 'abc'" in changed.err
     worse = hashell("configure", "set", "y.monitor.timeout", "later")

@@ -39,7 +39,7 @@ def find_ignored_settings(query: CibQuery, part: Element, is_stored: Callable[[E
     elif part.tag == "nvpair":
         yield from _check_name(part, is_stored)
     elif part.tag in _SETS:
-        yield from _check_repeated_names(part)
+        yield from _check_repeated_names(part, is_stored)
     elif part.tag == "operations":
         yield from _check_operations(part)
     elif part.tag == "rsc_location":
@@ -146,12 +146,18 @@ def _move_to_operation(pair: Element, block: Element, op: Element, proper: str) 
     return Flaw(pair, f"{subject} is ignored", f"write {proper}", repair, f"{subject} is stored as its {proper}")
 
 
-def _check_repeated_names(block: Element) -> Iterator[Flaw]:
-    values: dict[str, str] = {}
-    for pair in block.iterchildren("nvpair"):
-        name, value = pair.get("name"), pair.get("value")
-        if name and value is not None and values.setdefault(name, value) != value:
-            yield Flaw(pair, f"{name} is set twice, and its second value is ignored", "remove one of them")
+def _check_repeated_names(block: Element, is_stored: Callable[[Element], bool]) -> Iterator[Flaw]:
+    """Yield a flaw for each nvpair that an earlier one in its set overrides.
+
+    A stored duplicate gives way to a new value, so that it cannot block a command such as `resource stop`.
+    """
+    firsts: dict[str, Element] = {}
+    for pair in block.iterfind("nvpair[@name][@value]"):
+        name = pair.get("name", "")
+        if firsts.setdefault(name, pair).get("value") != pair.get("value"):
+            repair = partial(detach, pair) if is_stored(pair) else None
+            message = f"{name} is set twice, and its second value is ignored"
+            yield Flaw(pair, message, "remove one of them", repair, f"the second value of {name} is removed")
 
 
 # -- operations and constraints ----------------------------------------------------------------------------------

@@ -270,10 +270,9 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
 
 
 def _warn_of_misread_values(session: Session, cib: Cib, name: str) -> None:
-    from hashell.grammar.checks.misread_values import find_misread_values
-    from hashell.grammar.configuration import Configuration
+    from hashell.grammar.exact_values import list_misread_values
 
-    session.tell(*find_misread_values(Configuration(cib.root), cib.resource(name)))
+    session.tell(*list_misread_values(cib.root, [cib.resource(name)]))
 
 
 def meta(session: Session, words: list[str]) -> None:

@@ -270,11 +270,19 @@ class Workspace:
         self._dialogue.tell(*result.list_notes())
 
     def apply(self, statements: Iterable[Statement], mode: Mode, *, is_explicit: bool = False) -> None:
-        """Apply crm statements to the working copy as one undoable step. Raises HashellError with nothing changed."""
-        from hashell.grammar.edit.statements import apply_statements
+        """Apply crm statements to the working copy as one undoable step. Raises HashellError with nothing changed.
 
-        with self.change(is_explicit=is_explicit):
+        An update keeps the stops and other run-time settings that the statements omit.
+        """
+        from hashell.grammar.edit.statements import Mode, apply_statements
+
+        with self.change(is_explicit=is_explicit) as before:
             apply_statements(self.config, statements, mode)
+            if mode is Mode.UPDATE:
+                from hashell.authoring.declarative_config.state_keeping import describe_kept, keep_state
+
+                kept = keep_state(before, self.config)
+                self.config.notes += describe_kept(self.config, kept)
 
     def _warn(self, before: Element, notes: list[Diagnostic]) -> None:
         """Warn about errors in the objects that were just changed, unless the change's own `notes` state them."""

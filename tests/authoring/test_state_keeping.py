@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from hashell.agenttools import crm_shadow
+from hashell.client.connection import Connection
 from hashell.operations.shadows import base_path
 from hashell.settings import NodeSettings
+from hashell.tui.draft.draft import Draft
 from tests.support.hashellcommand import Hashell
 
 DUMMY = "ocf:pacemaker:Dummy"
@@ -91,6 +94,19 @@ def test_member_that_leaves_a_stopped_group_stays_stopped(hashell: Hashell, load
 def test_only_an_update_keeps_ordinary_node_attributes(hashell: Hashell, method: str, is_kept: bool) -> None:
     shown = run(hashell, "node attribute node1 set room 7", f"configure load {method} site.crm")
     assert ("room=7" in shown) == is_kept
+
+
+def test_value_under_a_rule_does_not_state_the_end_of_a_stop(hashell: Hashell) -> None:
+    run(hashell, "resource stop a")
+    Path("a.crm").write_text(f"primitive a {DUMMY} meta rule date gt 2999-01-01 target-role=Started")
+    assert "target-role=Stopped" in run(hashell, "configure load update a.crm")
+
+
+def test_editor_of_the_monitor_keeps_a_stop_when_it_loads_a_file(hashell: Hashell) -> None:
+    run(hashell, "resource stop g", "node standby node1")
+    with closing(Draft(Connection())) as draft:
+        draft.load(Path("site.crm"))
+        assert all(each in draft.config.show() for each in ("target-role=Stopped", "standby=on"))
 
 
 def test_ban_is_deleted_with_its_resource(hashell: Hashell) -> None:

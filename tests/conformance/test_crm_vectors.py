@@ -38,6 +38,10 @@ def test_result_matches_crmsh_or_a_known_deviation(
     monkeypatch.chdir(tmp_path)
     found = crm_vectors.difference(case, tmp_path, lambda line: run(line, monkeypatch, capsys))
     assert found == DEVIATIONS.get(name, {}).get("differs", "")
+    if "--keep-going" in DEVIATIONS.get(name, {}).get("reason", ""):
+        crm_vectors.prepare(case, tmp_path)
+        case = {**case, "cmd": case["cmd"].replace("crm", "crm --keep-going", 1)}
+        assert not crm_vectors.difference(case, tmp_path, lambda line: run(line, monkeypatch, capsys))
 
 
 def test_deviations_are_explained() -> None:

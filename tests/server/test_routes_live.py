@@ -105,6 +105,8 @@ def test_apply_follows_the_reviewed_plan_and_is_logged(site, server):
     wait_for_check(server, "/resources/mail/active", 200)
     assert post("/v1/apply", f"{text} meta target-role=Stopped").status == 409
     assert post("/v1/apply", f"{text} meta target-role=Stopped", allow=["stop"]).status == 200
+    assert not post("/v1/apply", text).json["changed"], "a file that omits the stop keeps it"
+    assert post("/v1/apply", f"{text} \\\n").status == 422, "the text is cut off"
     log = server.log.read_text()
     records = [json.loads(line.partition(" audit ")[2]) for line in log.splitlines() if " audit " in line]
     assert ("admin", ["create mail"]) in [(record["token"], record.get("changes")) for record in records]

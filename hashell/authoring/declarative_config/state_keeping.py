@@ -40,12 +40,12 @@ _SETS = ("cluster_property_set", "instance_attributes", "meta_attributes", "util
 _OPERATOR_NODE_ATTRIBUTES = ("standby", "maintenance")
 _MAX_LISTED = 10
 
-#: An owner's nvpairs, by the tag of their set and their name.
-_Settings: TypeAlias = dict[tuple[str, str], list[Element]]
+#: An owner's nvpairs, by the tag of their set, their name, and whether the set has a rule.
+_Settings: TypeAlias = dict[tuple[str, str, bool], list[Element]]
 
 
 class Kept(NamedTuple):
-    """A setting that stays although the input lacks it: an nvpair of an object or, without one, a constraint."""
+    """A setting that stays despite the input: an nvpair of an object or, without one, a constraint or a removal."""
 
     owner: str
     pair: Element | None
@@ -119,7 +119,8 @@ class _Keeper:
             live, given, copied = map(_read_settings, (old, new, self._copied.get(key)))
             for setting in {**copied, **live}:
                 now, then, stated = (_read_values(each.get(setting, ())) for each in (live, copied, given))
-                if now == then or stated != then:
+                is_overridden = setting[2] and self._base is None and (*setting[:2], False) in given
+                if now == then or stated != then or is_overridden:
                     continue
                 pairs = live.get(setting) or copied[setting]
                 if not self._is_runtime(pairs[0], old if new is None else new):
@@ -153,6 +154,8 @@ class _Keeper:
             is_last = len(block) == 1 and find_matching_set(self._live[key], block) is None
             self._ids.discard_tree(block if is_last else pair)
             detach(block if is_last else pair)
+        if outdated and not pairs:
+            yield Kept(f"no {outdated[0].get('name')} in {key.name.removeprefix('/')}", None)
         for pair in pairs:
             block = next(pair.iterancestors())
             if not key.is_node and block.find("rule") is not None and find_matching_set(owner, block) is None:
@@ -184,7 +187,7 @@ class _Keeper:
                 "is-managed": not is_true(value),
                 "maintenance": is_true(value),
             }
-            is_later = _read_values([pair]) != _read_values(copied.get(("meta_attributes", name), ()))
+            is_later = _read_values([pair]) != _read_values(copied.get(("meta_attributes", name, False), ()))
             if restricts.get(name) and is_later and pair.find("../rule") is None:
                 yield pair
 
@@ -198,6 +201,8 @@ class _Keeper:
             if ident in given:
                 self._ids.discard_tree(given[ident])
                 detach(given[ident])
+            if ident not in live:
+                yield Kept(f"no {ident}", None)
             if ident in live and Key(live[ident].get("rsc", "")) in self._new and ident not in self._ids:
                 position = next(live[ident].iterancestors()).index(live[ident])
                 self._wanted.section("constraints").insert(position, deepcopy(live[ident]))
@@ -225,7 +230,7 @@ def _read_settings(owner: Element | None) -> _Settings:
     found: _Settings = {}
     for block in owner.iterchildren(*_SETS) if owner is not None else ():
         for pair in block.iterchildren("nvpair"):
-            found.setdefault((block.tag, pair.get("name", "")), []).append(pair)
+            found.setdefault((block.tag, pair.get("name", ""), block.find("rule") is not None), []).append(pair)
     return found
 
 

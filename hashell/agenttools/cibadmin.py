@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+from copy import deepcopy
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import open_cib, query_all
+from hashell.agenttools.cib_access import open_cib, query_all, select_source
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.hazard_gate import add_risk_option, rehearse
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.output import Output
 from hashell.agenttools.xml_io import read_xml
@@ -57,7 +59,8 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.switch("-e", "--node-path", text="with --xpath: show the path of each matching element instead of its XML")
     options.switch("-n", "--no-children", text="show elements without their children")
     options.switch("-c", "--allow-create", text="with --modify: create the element if it does not exist")
-    options.switch("-f", "--force", text="confirm --erase, --delete-all or --upgrade")
+    options.switch("-f", "--force", text="confirm --erase, --delete-all or --upgrade; otherwise accept all risks")
+    add_risk_option(options)
     options.value("-t", "--timeout", text="seconds to wait for the result", type=duration)
     options.value("-U", "--user", text="apply the ACLs of this user")
     options.switch(
@@ -114,6 +117,20 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Outpu
                 from hashell.agenttools.schema_validation import validate_request
 
                 await validate_request(cib, op, section, data, options)
+            copy = None
+            if given.command in (*_VALIDATED, "erase"):
+                # With --force too, because the copy shows which records are kept.
+                copy = await rehearse(
+                    cib,
+                    select_source(settings),
+                    given,
+                    lambda client: client.call(op, section=section, data=deepcopy(data), options=options),
+                    always_forced=given.command in _NEED_FORCE,
+                )
+            if copy is not None and copy.spared:
+                out.warn(
+                    f"cibadmin: only a command that names a record about data changes it: {', '.join(copy.spared)}"
+                )
             output = await cib.call(op, section=section, data=data, options=options)
     except CibError as error:
         if error.rc == Rc.SCHEMA_UNCHANGED:

@@ -10,8 +10,18 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.agenttools.attrd_updater import create_client
-from hashell.agenttools.cib_access import CibAccess, find_all, is_file_selected, open_cib, query_all
+from hashell.agenttools.cib_access import (
+    CibAccess,
+    find_all,
+    is_agent_call,
+    is_file_selected,
+    open_cib,
+    query_all,
+    require_complete,
+    select_source,
+)
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.hazard_gate import rehearse
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
@@ -19,6 +29,7 @@ from hashell.agenttools.output import Output
 from hashell.agenttools.replica_status import is_replica_status, write_committed
 from hashell.agenttools.value_guard import guard_pair
 from hashell.model.cib.document import CallOption, Rc, expand_score
+from hashell.model.cib.hidden_parts import Hidden, level_of_value
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.cluster import ignores_newer_names, is_renamed, list_names
 from hashell.model.text.xml_format import xpath_literal
@@ -73,6 +84,7 @@ def build_parser(tool: str) -> Options:
     options.switch("-z", "--utilization", text="treat the attribute as a utilization attribute")
     options.switch("--score", text="has no effect: value++ and value+=N are always treated as increments")
     options.switch("-q", "--quiet", "-Q", text="show only the attribute's value, without its name and scope")
+    options.switch("--force", text="accept all risks of the change")
     options.add_output()
     options.set_defaults(command="query")
     return options
@@ -162,19 +174,17 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
     if given.command == "update" and given.name:
         tag = _select_set_tag(given.type, given.utilization)
         given.name, given.operand = guard_pair(given.type, tag, given.name, given.operand)
+    if _needs_rehearsal(given):
+        async with open_cib(settings, _TOOL) as cib:
+            scope = await _find_scope(settings, cib, given)
+            await rehearse(cib, select_source(settings), given, lambda copy: _use_cib(copy, scope, given))
     live = not is_file_selected()
     by_name_only = given.name and not (given.id or given.set_name)
     if live and given.type == "status" and (given.command != "query" or by_name_only):
         values = await _use_attribute_manager(settings, given)
     else:
         async with open_cib(settings, _TOOL) as cib:
-            node = None
-            if given.type in NODE_SECTIONS:
-                name = attribute_target(given.node)
-                if name is None:
-                    name = agent_meta("on_node") or (await own_name(settings) if live else os.uname().nodename)
-                node = await query_node(cib, name)
-            scope = Scope(given.type, node, given.set_name, given.utilization)
+            scope = await _find_scope(settings, cib, given)
             use = partial(_use_cib, cib, scope, given)
             resource = os.environ.get("OCF_RESOURCE_INSTANCE", "").partition(":")[0]
             is_status = given.command == "update" and is_replica_status(given.name, given.operand, resource)
@@ -188,6 +198,31 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
     if given.default is None:
         raise ToolError("Error performing operation: No such device or address", ExitCode.NOSUCH)
     return [(given.name or given.pattern or "", given.default)]
+
+
+def _needs_rehearsal(given: argparse.Namespace) -> bool:
+    """Return whether a call is a user's change that could have a hazard."""
+    name = given.name or ""
+    if given.command == "query" or given.force or is_agent_call():
+        return False
+    if name.startswith("hana_"):  # SAP HANA's hooks record the state of the replication through sudo
+        return False
+    is_score = name.startswith("master-")
+    if given.command == "update" and given.operand == "DISCONNECT" and name.endswith("-data-status"):
+        return False  # this, like a negative score, only keeps a replica from being promoted
+    if given.command == "update" and is_score and given.operand.startswith("-"):
+        return False
+    return given.type != "status" or is_score or name in ("", "maintenance")
+
+
+async def _find_scope(settings: NodeSettings, cib: CibAccess, given: argparse.Namespace) -> Scope:
+    node = None
+    if given.type in NODE_SECTIONS:
+        name = attribute_target(given.node)
+        if name is None:
+            name = agent_meta("on_node") or (os.uname().nodename if is_file_selected() else await own_name(settings))
+        node = await query_node(cib, name)
+    return Scope(given.type, node, given.set_name, given.utilization)
 
 
 async def _use_attribute_manager(settings: NodeSettings, given: argparse.Namespace) -> Values:
@@ -221,6 +256,11 @@ async def _use_attribute_manager(settings: NodeSettings, given: argparse.Namespa
 
 async def _use_cib(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> Values:
     pairs = await _find_pairs(cib, scope, given)
+    if given.command != "update" and not (pairs and given.name):
+        needed = level_of_value(given.name or "")
+        if scope.section == "status" and needed is Hidden.SETTINGS:
+            needed = Hidden.STATE
+        require_complete(cib, given.name or "the list of attributes", needed)
     if given.command == "query":
         return [(given.name or pair.get("name", ""), pair.get("value", "")) for pair in pairs]
     if given.name and len(pairs) > 1:

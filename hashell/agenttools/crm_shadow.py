@@ -15,8 +15,9 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import open_cib, query_all, select_base_source
+from hashell.agenttools.cib_access import CibAccess, open_cib, query_all, select_base_source
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.hazard_gate import add_risk_option, rehearse
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output, add_document, add_text
 from hashell.agenttools.schema_validation import validate_request
@@ -54,6 +55,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.command("-C", "--commit", operand="NAME", text="replace the cluster's configuration with a shadow CIB's")
     options.command("-D", "--delete", operand="NAME", text="delete a shadow CIB")
     options.switch("-f", "--force", text="confirm --commit, --delete, --reset, or overwriting a shadow CIB")
+    add_risk_option(options)
     options.switch("-b", "--batch", text="do not start a shell")
     options.switch("-a", "--all", text="with --commit: replace the status section too")
     schemas = (*schema_names(), "none")
@@ -85,7 +87,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
                 _read(path)
                 _enter(name, given, out)
             case "commit":
-                asyncio.run(_commit(settings, path, whole=given.all))
+                asyncio.run(_commit(settings, path, given))
             case "delete":
                 path.unlink(missing_ok=True)
                 _record_base(path, None)
@@ -135,18 +137,23 @@ def _record_base(path: Path, live: etree._Element | None) -> None:
         raise ToolError(f"cannot write {base_path(path)}: {error.strerror}", ExitCode.CANTCREAT) from None
 
 
-async def _commit(settings: NodeSettings, path: Path, *, whole: bool) -> None:
+async def _commit(settings: NodeSettings, path: Path, given: argparse.Namespace) -> None:
     shadow = _read(path)
     stored = deepcopy(shadow)
-    section = None if whole else "configuration"
-    data = shadow if whole else shadow.find("configuration")
+    section = None if given.all else "configuration"
+    data = shadow if given.all else shadow.find("configuration")
     if shadow.tag != "cib" or data is None:
         raise ToolError("the shadow CIB has no configuration; --reset restores it", ExitCode.CONFIG)
     async with open_cib(settings, _TOOL, source=select_base_source(settings)) as cib:
         for message in keep_later_state(shadow, read_base(path), await query_all(cib)):
             print(message, file=sys.stderr)
         await validate_request(cib, "cib_replace", section, data)
-        await cib.call("cib_replace", section=section, data=data)
+
+        async def replace(client: CibAccess) -> None:
+            await client.call("cib_replace", section=section, data=data)
+
+        await rehearse(cib, select_base_source(settings), given, replace, always_forced=True)
+        await replace(cib)
     with suppress(ToolError):  # the directory may be another user's
         _record_base(path, stored)
 

@@ -22,6 +22,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     )
     options.value("-i", "--id", "--attr-id", text="XML id of the attribute")
     options.switch("-q", "--quiet", "-Q", text="show only the value")
+    options.switch("--force", text="accept all risks of the change")
     options.set_defaults(command="query")
     return options.parse(words)
 

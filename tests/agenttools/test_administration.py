@@ -82,7 +82,7 @@ def test_validation_returns_the_agents_result(run: Run, option: str, code: int) 
 
 
 def test_forced_check_passes_overrides_timeout_and_level(run: Run) -> None:
-    run("""cibadmin -M -X '<primitive id="db" provider="test" type="Echo"/>'""")
+    run("""cibadmin --force -M -X '<primitive id="db" provider="test" type="Echo"/>'""")
     run("crm_resource -r db -p word -v stored")
     assert "monitor db stored 20000" in run("crm_resource -r dbs --force-check")[1]
     assert "monitor db other 50000 10" in run("crm_resource --force-check=10 -r db -T 50 word=other")[1]

@@ -8,9 +8,10 @@ import subprocess
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import open_cib
+from hashell.agenttools.cib_access import CibAccess, is_agent_call, open_cib, select_source
 from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
+from hashell.agenttools.hazard_gate import refuse_hazards, rehearse
 from hashell.agenttools.output import Output
 from hashell.agenttools.value_guard import guard_edit
 from hashell.client.cluster import Cluster
@@ -54,6 +55,10 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace, 
                 with guard_edit(current):
                     report[:] = change(current, given)
 
+            if not is_agent_call():
+                before = await cluster.cib()
+                edit(trial := Cib(copy_tree(before)))
+                await refuse_hazards(before, trial.root, cluster.source, given)
             _, changed = await cluster.change(edit)
             if given.command == "set-parameter" and not given.element:
                 _add_settings(changed, given, out.add("resource-settings"))
@@ -67,7 +72,12 @@ async def delete_resource(settings: NodeSettings, given: argparse.Namespace) -> 
     data = etree.Element(given.resource_type, id=given.resource)
     async with open_cib(settings, "crm_resource") as cib:
         await validate_request(cib, "cib_delete", "resources", data)
-        await cib.call("cib_delete", section="resources", data=data)
+
+        async def delete(client: CibAccess) -> None:
+            await client.call("cib_delete", section="resources", data=data)
+
+        await rehearse(cib, select_source(settings), given, delete)
+        await delete(cib)
 
 
 def _add_settings(cib: Cib, given: argparse.Namespace, parent: etree._Element) -> None:

@@ -1,0 +1,108 @@
+"""Refuses a tool's change that could lose data, run a resource twice or fence the wrong server.
+
+Resource agents and DRBD's handlers call the tools during a failover, so their calls are not checked at all. That is why
+everything else is imported late.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import contextlib
+import io
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.agenttools.cib_access import CibAccess, CopyClient, is_agent_call, query_all
+from hashell.agenttools.errors import ToolError
+from hashell.agenttools.options import Options
+from hashell.client.sources import LiveSource, Source
+from hashell.model.cib.document import Rc, copy_tree
+from hashell.model.diagnostics import HashellError
+from hashell.model.exit_codes import ExitCode
+from hashell.stack.wire.cib.client import CibError
+
+if TYPE_CHECKING:
+    from hashell.operations.harm import Risk
+
+
+def add_risk_option(options: Options) -> None:
+    """Add the option that accepts a risk for the commands that need `--force` anyway."""
+    text = "accept the risk NAME, where --force is required anyway"
+    options.value("--accept-risk", text=text, metavar="NAME", action="append", default=[])
+
+
+async def rehearse(
+    cib: CibAccess,
+    source: Source,
+    given: argparse.Namespace,
+    work: Callable[[CibAccess], Awaitable[object]],
+    *,
+    always_forced: bool = False,
+) -> CopyClient | None:
+    """Run `work` on a copy of the CIB, and raise HashellError if its result has a hazard that is not accepted.
+
+    Return the client of the copy, or None if nothing was checked. See `refuse_hazards` for `always_forced`.
+    """
+    if is_agent_call():
+        return None
+    try:
+        before = await query_all(cib)
+    except CibError as error:
+        if error.rc == Rc.EACCES:  # an ACL may allow creating an element although nothing is readable yet
+            return None
+        raise
+    copy = CopyClient(copy_tree(before))
+    try:
+        with contextlib.redirect_stdout(io.StringIO()):
+            await work(copy)
+    except (CibError, ToolError):
+        pass  # the real request reports the error, after the steps that have succeeded here
+    await refuse_hazards(before, copy.cib, source, given, always_forced=always_forced)
+    return copy
+
+
+async def refuse_hazards(
+    before: etree._Element,
+    after: etree._Element,
+    source: Source,
+    given: argparse.Namespace,
+    *,
+    always_forced: bool = False,
+) -> None:
+    """Raise HashellError if a change of the CIB has a hazard that the options `given` do not accept.
+
+    `--force` accepts every hazard. A command that is `always_forced` does nothing without that option, so scripts pass
+    it routinely, and only `--accept-risk` counts.
+    """
+    if is_agent_call() or (given.force and not always_forced):
+        return
+    from hashell.operations.harm import parse_hazards, refuse_risks
+
+    accepted = parse_hazards(getattr(given, "accept_risk", ()))
+    # The checks use blocking connections of their own.
+    risks = await asyncio.to_thread(_find_risks, before, after, source)
+    try:
+        argument = "--accept-risk {}" if always_forced else "--force"
+        refuse_risks((risk for risk in risks if risk.hazard not in accepted), argument)
+    except HashellError as error:
+        raise HashellError(*error.diagnostics, exit_code=ExitCode.UNSAFE) from None
+
+
+def _find_risks(before: etree._Element, after: etree._Element, source: Source) -> list[Risk]:
+    from hashell.authoring.record_keeping import check_overrides
+    from hashell.client.connection import Connection
+    from hashell.model.cib.merge import are_elements_equal
+    from hashell.operations.commit import find_configuration_risks
+    from hashell.operations.harm import NO_QUORUM, Risk
+    from hashell.operations.risks import find_risks
+
+    risks = [*map(Risk.of_data_loss, check_overrides(before, after, transient=True))]
+    if not isinstance(source, LiveSource):
+        return [*risks, *find_configuration_risks(before, after)]
+    if not are_elements_equal(before.find("configuration"), after.find("configuration")):
+        with contextlib.closing(Connection(place=lambda: source)) as connection:
+            risks += [NO_QUORUM] if connection.run(connection.cluster().lacks_quorum()) else []
+    return [*risks, *find_risks(before, after, source)]

@@ -104,8 +104,6 @@ class Cluster:
     def status(self) -> Status:
         """Return the cluster's current status: the state of its nodes and resources, and any problems."""
         board = self._begin().board_with_membership()
-        if self._caller.is_status_hidden():
-            board = replace(board, partial=True)
         # The controller's waits bypass ACLs, and could name hidden resources.
         return convert_board(replace(board, waits=()) if self._caller.connection.user else board)
 

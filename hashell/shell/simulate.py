@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
 from hashell.atomicfile import write_keeping_inode
+from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
@@ -222,7 +223,9 @@ def _live_cib(source: Source | None) -> _Element:
     from hashell.client.factory import fetch_cib
     from hashell.client.sources import find_source
 
-    return asyncio.run(fetch_cib(source or find_source()))
+    cib = asyncio.run(fetch_cib(source or find_source()))
+    require_visible(cib, "what the cluster would do", Hidden.SETTINGS)
+    return cib
 
 
 def _read_shadow(options: argparse.Namespace) -> _Element:

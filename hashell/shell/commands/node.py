@@ -17,6 +17,7 @@ from hashell.grammar.edit.node_references import (
 )
 from hashell.grammar.edit.nvpairs import refuse_mask
 from hashell.grammar.editable_cib import Cib, unknown_node_error
+from hashell.model.cib.hidden_parts import level_of_value, require_visible
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_value
@@ -75,6 +76,8 @@ def show(session: Session, words: list[str]) -> None:
         nodes.append({**identity, "attributes": attributes, "utilization": utilization})
         if pairs := [*attributes.items(), *utilization.items()]:
             session.out("\t" + "\n\t".join(f"{k}={v}" for k, v in pairs))
+    if "unknown" in (states.get(name) for name in names):
+        require_visible(cib.root, "the state of some nodes")
 
 
 def _run(session: Session, verb: str, words: Arguments, note: str) -> list[str]:
@@ -253,8 +256,10 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         if tag == "instance_attributes" and value is not None:
             _warn_if_ineffective(session, cib, name, attribute, value)
     elif verb == "show" and len(words) == 3:
-        value = edit_nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
+        cib = Cib(session.connection.read_cib())
+        value = edit_nodes.node_attribute(cib, name, attribute, tag=tag)
         if value is None:
+            require_visible(cib.root, f"{label} '{attribute}' of {name}", level_of_value(attribute))
             raise failed(f"{label} '{attribute}' of {name} is not set", reason="value-not-set")
         session.out(f"scope=nodes name={attribute} value={session.output.redact_on_terminal(attribute, value)}")
     else:

@@ -10,6 +10,7 @@ from hashell.grammar.diagnostics import ImpossibleValue
 from hashell.grammar.edit import agent_tracing, meta_attributes, nvpairs
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
+from hashell.model.cib.hidden_parts import Hidden, level_of_value, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import redact_value
 from hashell.operations.actions import Action, require_known
@@ -104,7 +105,8 @@ def status(session: Session, words: list[str]) -> None:
         return
     from hashell.status.crm_mon.report import list_of_resources
 
-    session.output.print_report(list_of_resources(session.cib().root))
+    session.output.print_report(list_of_resources(cib := session.cib().root))
+    require_visible(cib, "the state of some resources")
 
 
 def locate(session: Session, words: list[str]) -> None:
@@ -117,6 +119,8 @@ def locate(session: Session, words: list[str]) -> None:
         found = board.places(name)
         if not found:
             cib.resource(name)
+        if not found or any(view.id == name and view.kind != "primitive" for view in board.resources):
+            require_visible(cib.root, f"the state of {name}")
         is_lost = any(view.id == name and view.lost for view in board.resources)
         primaries = [node for node, promoted in found.items() if promoted]
         resources.append({"id": name, "nodes": list(found), "promoted": primaries, "lost": is_lost})
@@ -134,6 +138,7 @@ def constraints(session: Session, words: list[str]) -> None:
 
     space = session.workspace
     space.config.get(words[0])
+    require_visible(space.present(), f"the list of constraints on {words[0]}", Hidden.SETTINGS)
     found = [e for e in find_related_objects(space.config, words[0]) if e.tag.startswith("rsc_")]
     session.out(space.config.show(found) if found else f"no constraints on {words[0]}")
 
@@ -143,6 +148,7 @@ def operations(session: Session, words: list[str]) -> None:
 
     cib = session.cib()
     require_known(cib, words)
+    require_visible(cib.root, "the operation history")
     for line in operation_lines(cib.root, *words[:2]):
         session.out(line)
 
@@ -157,6 +163,7 @@ def failcount(session: Session, words: list[str]) -> None:
     cib = session.cib()
     element = cib.resource(name)
     cib.node(node)
+    require_visible(cib.root, f"the fail count of {name}")
     if verb == "show" and len(words) == 3:
         session.out(f"scope=status  name=fail-count-{name} value={failcount_of(cib.root, name, node)}")
     elif verb == "delete":
@@ -204,7 +211,9 @@ def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: l
 def scores(session: Session, words: list[str]) -> None:
     from hashell.status.simulation.plan import score_lines
 
-    for line in score_lines(session.cib().root):
+    cib = session.cib().root
+    require_visible(cib, "the placement", Hidden.SETTINGS)
+    for line in score_lines(cib):
         session.out(line)
 
 
@@ -235,6 +244,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         cib = Cib(session.connection.read_cib())
         pair = cib.query.attributes(cib.resource(name), tag).source(attribute)
         if pair is None:
+            require_visible(cib.root, f"{label} '{attribute}' of {name}", level_of_value(attribute))
             session.note(f"{label} '{attribute}' of {name} is not set")
             return
         session.output.print_value(session.output.redact_on_terminal(attribute, pair.get("value", "")))

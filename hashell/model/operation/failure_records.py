@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from typing import cast
 
 from lxml import etree
 
@@ -38,6 +39,8 @@ _COPIED = (
     "operation_key", "operation", "interval", "call-id", "rc-code", "op-status", "exit-reason", "last-rc-change",
     "exec-time", OUTPUT, OUTPUT_RUN,
 )  # fmt: skip
+#: A primitive and the templates. Reading the whole CIB for each failure would delay the recovery.
+_OWNERS = "/cib/configuration/resources//primitive[@id=$id] | /cib/configuration/resources/template"
 
 
 def read_output(entry: etree._Element) -> str:
@@ -45,14 +48,14 @@ def read_output(entry: etree._Element) -> str:
     return extract_excerpt(entry.get(OUTPUT, "")) if entry.get(OUTPUT_RUN) == identify_run(entry) else ""
 
 
-def read_exit_reason(entry: etree._Element, resource: etree._Element | None = None) -> str:
-    """Return a history entry's exit reason for display. Pacemaker's executor stores it with any password in it.
-
-    If the `resource` is given, only its passwords are looked for, which is faster than reading the whole CIB.
-    """
+def read_exit_reason(entry: etree._Element) -> str:
+    """Return a history entry's exit reason without the resource's passwords, which Pacemaker leaves in it."""
     if not (reason := entry.get("exit-reason", "")):
         return ""
-    return redact_log_line(reason, list_secret_values(entry.getroottree().getroot() if resource is None else resource))
+    history = entry.getparent()
+    name = "" if history is None else history.get("id", "").partition(":")[0]
+    owners = cast("list[etree._Element]", entry.xpath(_OWNERS, id=name))
+    return redact_log_line(reason, [secret for owner in owners for secret in list_secret_values(owner)])
 
 
 def read_reason(entry: etree._Element) -> str:

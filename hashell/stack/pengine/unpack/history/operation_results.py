@@ -334,7 +334,7 @@ def _record_failed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> N
     copy = deepcopy(entry.xml)
     copy.tail = None
     if copy.get("exit-reason"):  # the list is for display, and the copy has no access to the CIB's secrets
-        copy.set("exit-reason", read_exit_reason(entry.xml, rsc.xml))
+        copy.set("exit-reason", read_exit_reason(entry.xml))
     ws.failed.append(copy)
 
 

@@ -125,6 +125,30 @@ def test_an_edit_keeps_secrets_and_needs_the_current_revision(site, server):
     assert SECRET in (site.cluster.node_settings("node1").cib_dir / "cib.xml").read_text()
 
 
+def test_the_second_change_of_a_password_is_a_conflict(site, server):
+    def post(path, **body):
+        return server.request("POST", f"/v1/{path}", body, site.admin_token)
+
+    text = "primitive locker ocf:pacemaker:Dummy params passwd={} meta target-role=Stopped"
+    assert post("apply", text=text.format("old")).json["committed"]
+    shown = server.get("/v1/configuration", site.admin_token).json
+    form = post("console/form", edits=[{"subject": "locker"}]).json
+    plan = post("plan", text=text.format("second")).json
+    assert plan["changes"][0]["secrets"] == ["passwd"]
+    assert post("apply", text=text.format("first")).json["committed"]
+    edit = {"subject": "locker", "revision": form["revision"], "values": [["passwd", "second"]]}
+    assert post("console/draft/apply", edits=[edit]).status == 409
+    assert post("configuration/apply", **shown).status == 409
+    assert post("apply", text=text.format("second"), expect=plan["id"]).status == 412
+    assert '"first"' in (site.cluster.node_settings("node1").cib_dir / "cib.xml").read_text()
+    site.shell("configure", "delete", "locker")
+
+
+def test_text_past_a_limit_is_refused(site, server):
+    reply = server.request("POST", "/v1/plan", {"text": "tag t web\n" * 30_001}, site.admin_token)
+    assert reply.status == 422 and "30,000 statements" in reply.text
+
+
 def test_a_form_keeps_secrets_detects_a_conflict_and_names_its_author(site, server):
     def save(values):
         edit = {"subject": "vault", "revision": form.json["revision"], "values": list(values.items())}

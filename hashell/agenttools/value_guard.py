@@ -27,7 +27,7 @@ def guard_pair(section: str, tag: str, name: str, value: str) -> tuple[str, str]
     """Return the name and value to store for one attribute or option. Raises ToolError."""
     if _is_agent() or value.startswith(("value++", "value+=")):
         return name, value
-    from hashell.grammar.exact_values import require_exact_pair
+    from hashell.grammar.checks.exact_values import require_exact_pair
 
     with _refusing():
         name, value, notes = require_exact_pair("nodes" if section == "status" else section, tag, name, value)
@@ -41,7 +41,7 @@ def guard_edit(cib: Cib) -> Iterator[None]:
     if _is_agent():
         yield
         return
-    from hashell.grammar.exact_values import require_exact_values
+    from hashell.grammar.checks.exact_values import require_exact_values
 
     before = deepcopy(cib.root)
     yield
@@ -61,8 +61,8 @@ def guard_request(
     """
     if _is_agent():
         return after
+    from hashell.grammar.checks.exact_values import MisreadValue, judge_values, require_exact_values
     from hashell.grammar.editable_cib import Cib
-    from hashell.grammar.exact_values import MisreadValue, judge_values, require_exact_values
     from hashell.model.cib.merge import are_elements_equal
 
     wanted = Cib(deepcopy(after))
@@ -92,7 +92,7 @@ def _repeat_rewrite(given: Element, part: Element, written: dict[Element, dict[s
         return
     for name in written[part].keys() - part.attrib.keys():
         given.attrib.pop(name, "")
-    given.attrib.update({name: value for name, value in part.items() if written[part].get(name) != value})
+    given.attrib.update({name: value for name, value in part.items() if written[part].get(str(name)) != value})
     given.extend(deepcopy(pair) for pair in part.iterfind("nvpair[@id]") if pair not in written)
 
 

@@ -13,11 +13,11 @@ from hashell.client.connection import Connection
 from hashell.client.sources import FileSource
 from hashell.deploy.corosync.conf_validation import list_differing_settings
 from hashell.grammar.agent_metadata import NoAgents
+from hashell.grammar.checks.exact_values import list_misread_values
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.checks.objects import check, check_redacted_values
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib
-from hashell.grammar.exact_values import list_misread_values
 from hashell.health import cib_checks, fencing, node_loss
 from hashell.health.context import Context, Scope
 from hashell.health.results import CIB, Check, State, conclude

@@ -67,7 +67,7 @@ class Validation:
 
     def find_misread_values(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Return errors for the misread settings that the changes introduce, and warnings for stored ones."""
-        from hashell.grammar.exact_values import MisreadValue, judge_values, list_misread_values
+        from hashell.grammar.checks.exact_values import MisreadValue, judge_values, list_misread_values
 
         found = [] if self.is_restoring else judge_values(self.original.root, self.config.root)
         new = {each.text() for each in found if isinstance(each, MisreadValue)}

@@ -244,7 +244,7 @@ class Workspace:
         Yield the CIB as it was before the edits. When the block ends, the user is shown any notes about side effects of
         the edits. They leave the data records as they are, unless the user has made each edit (`is_explicit`).
         """
-        from hashell.grammar.exact_values import rewrite_values
+        from hashell.grammar.checks.exact_values import rewrite_values
 
         with self.config.attempt() as before:
             yield before
@@ -286,8 +286,8 @@ class Workspace:
 
     def _warn(self, before: Element, notes: list[Diagnostic]) -> None:
         """Warn about errors in the objects that were just changed, unless the change's own `notes` state them."""
+        from hashell.grammar.checks.exact_values import MisreadValue, judge_values
         from hashell.grammar.checks.objects import check
-        from hashell.grammar.exact_values import MisreadValue, judge_values
         from hashell.grammar.selectors import find_changed_objects
 
         if self._is_restricted_by_acls():

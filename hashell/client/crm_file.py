@@ -7,9 +7,9 @@ from lxml import etree
 from hashell.atomicfile import write_atomically
 from hashell.client.cib_file import CibFile
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib
+from hashell.grammar.checks.exact_values import rewrite_values
 from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
-from hashell.grammar.exact_values import rewrite_values
 from hashell.model.cib.limits import COUNTER_LIMIT
 from hashell.model.diagnostics import HashellError
 from hashell.model.schema import schema_names

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.authoring.hazard_checks import find_hazards
 from hashell.authoring.workspace import Workspace
+from hashell.grammar.checks.exact_values import StoredMisreading
 from hashell.grammar.checks.timeouts import ShortTimeouts
 from hashell.grammar.editable_cib import Cib
-from hashell.grammar.exact_values import StoredMisreading
 from hashell.health.context import Context
 from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace

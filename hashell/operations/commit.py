@@ -151,7 +151,7 @@ class Commit:
 
 def with_exact_values(edit: Edit) -> Edit:
     """Return an edit that also rewrites or refuses the settings of `edit` that the cluster would misread."""
-    from hashell.grammar.exact_values import require_exact_values
+    from hashell.grammar.checks.exact_values import require_exact_values
 
     def exact_edit(cib: Cib) -> None:
         before = deepcopy(cib.root)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.exact_values import list_misread_values
+from hashell.grammar.checks.exact_values import list_misread_values
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from tests.grammar.constraint_text.constraints import configured
 

@@ -18,13 +18,13 @@ from hashell.authoring.declarative_config.runtime_values import (
 )
 from hashell.authoring.declarative_config.secret_masking import restore_secrets
 from hashell.authoring.declarative_config.state_keeping import keep_state, warn_of_overrides
+from hashell.grammar.checks.exact_values import rewrite_values
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.legacy_syntax import convert_legacy, preserve_stored
 from hashell.grammar.edit.normalization import statement_error
 from hashell.grammar.edit.objects import keep_order
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib
-from hashell.grammar.exact_values import rewrite_values
 from hashell.grammar.syntax_tree import (
     CONTAINERS,
     DEFAULT_SET_IDS,

@@ -13,6 +13,7 @@ from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentDirectory
 from hashell.grammar.checks.clones import MissingInterleave
+from hashell.grammar.checks.exact_values import ValueRewritten, judge_values, rewrite_values
 from hashell.grammar.checks.objects import check
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.checks.timeouts import ShortTimeouts
@@ -20,7 +21,6 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib, object_id
-from hashell.grammar.exact_values import ValueRewritten, judge_values, rewrite_values
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selectors import find_changed_objects
 from hashell.grammar.syntax_tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement

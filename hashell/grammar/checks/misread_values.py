@@ -244,7 +244,8 @@ def _list_pair_value(query: CibQuery, pair: Element) -> Iterator[_Value]:
     owner = None if block is None else block.getparent()
     if not text or text.lower() == "#default" or block is None or owner is None:
         return
-    subject, check = name, None
+    subject = name
+    check: Check | None = None
     if block.tag == "utilization":
         subject, check = f"utilization {name}", misreadings.check_integer
     elif block.tag == "cluster_property_set":

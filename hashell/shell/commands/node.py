@@ -287,7 +287,7 @@ def utilization(session: Session, words: list[str]) -> None:
 
 
 def status_attr(session: Session, words: list[str]) -> None:
-    from hashell.grammar.exact_values import require_exact_pair
+    from hashell.grammar.checks.exact_values import require_exact_pair
 
     name, verb, attribute = words[0], words[1], words[2]
     if verb == "show":

@@ -22,6 +22,7 @@ from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_
 from hashell.authoring.validation import is_fatal
 from hashell.authoring.workspace import Workspace
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
+from hashell.grammar.checks.exact_values import judge_values, rewrite_values
 from hashell.grammar.checks.objects import check
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
@@ -29,7 +30,6 @@ from hashell.grammar.edit import objects
 from hashell.grammar.edit.legacy_syntax import preserve_stored
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import object_error, object_id
-from hashell.grammar.exact_values import judge_values, rewrite_values
 from hashell.grammar.syntax_tree import Statement, keyword_of
 from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import MergeConflict, merge

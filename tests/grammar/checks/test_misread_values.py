@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.grammar.checks.exact_values import list_misread_values, rewrite_values
 from hashell.grammar.editable_cib import Cib
-from hashell.grammar.exact_values import list_misread_values, rewrite_values
 
 RESOURCE = '<resources><primitive id="r" class="{}" provider="pacemaker" type="remote">{{}}</primitive></resources>'
 OCF, DEVICE = RESOURCE.format("ocf"), RESOURCE.format("stonith")

@@ -6,11 +6,11 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.agent_metadata import AgentInfo, Parameter, find_similar_agent
+from hashell.grammar.checks.exact_values import judge_values, rewrite_values
 from hashell.grammar.checks.objects import check
 from hashell.grammar.checks.schema_rules import find_schema_errors
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
-from hashell.grammar.exact_values import judge_values, rewrite_values
 from hashell.grammar.parse.parser import CrmParser
 from hashell.model.agent_metadata import Action
 

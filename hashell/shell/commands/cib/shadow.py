@@ -212,7 +212,7 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     change that is known to be later than the shadow CIB.
     """
     from hashell.authoring.workspace import Workspace
-    from hashell.grammar.exact_values import require_exact_values
+    from hashell.grammar.checks.exact_values import require_exact_values
     from hashell.operations.actions import edit_copy
     from hashell.operations.risks import find_maintenance_risks
 

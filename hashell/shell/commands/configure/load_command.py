@@ -14,11 +14,11 @@ from hashell.authoring.declarative_config.secret_masking import restore_secrets
 from hashell.authoring.declarative_config.state_keeping import describe_kept, keep_state
 from hashell.authoring.input_files import read_source, read_source_bytes
 from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
+from hashell.grammar.checks.exact_values import rewrite_values
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.legacy_syntax import convert_legacy
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib, object_id
-from hashell.grammar.exact_values import rewrite_values
 from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES

@@ -280,7 +280,7 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
 
 
 def _warn_of_misread_values(session: Session, cib: Cib, name: str) -> None:
-    from hashell.grammar.exact_values import list_misread_values
+    from hashell.grammar.checks.exact_values import list_misread_values
 
     session.tell(*list_misread_values(cib.root, [cib.resource(name)]))
 

@@ -132,7 +132,8 @@ class _Change:
             return object_id(owner), flaw.message
 
         known, ids = Counter(map(identify, old)), {flaw.element.get("id") for flaw in old}
-        new, stored = [], []
+        new: list[Flaw] = []
+        stored: list[Flaw] = []
         for flaw in sorted(flaws, key=lambda each: each.element.get("id") not in ids):
             key = identify(flaw)
             known[key] -= 1

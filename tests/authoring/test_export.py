@@ -85,7 +85,7 @@ def test_only_utilization_that_the_agent_writes_is_kept(
     hashell: Hashell, cib_file: Path, resource: str, name: str, is_kept: bool
 ) -> None:
     text = f"primitive vm ocf:heartbeat:{resource}\n"
-    assert hashell("apply", "--force", "-", stdin=text).code == 0
+    assert hashell("--accept-risk=unfenced-data", "apply", "--force", "-", stdin=text).code == 0
     assert hashell("resource", "utilization", "vm", "set", name, "4").code == 0
     assert hashell("apply", "--check", "--force", "-", stdin=text).code == (0 if is_kept else 10)
     assert hashell("apply", "--force", "-", stdin=text.replace("\n", " meta priority=1\n")).code == 0

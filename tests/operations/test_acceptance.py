@@ -90,6 +90,21 @@ def test_unknown_name_is_a_usage_error(hashell: Hashell, words: str) -> None:
     assert hashell(*words.split()).code == ExitCode.USAGE
 
 
+@pytest.mark.parametrize("template", ["{}", "configure\n{}\ncommit\n"])
+def test_check_predicts_the_refusal(hashell: Hashell, template: str) -> None:
+    text = template.format(f"property stonith-enabled=false\n{DISK}")
+    result = hashell("--output-as=json", "check", "-", stdin=text)
+    assert result.code == ExitCode.DATAERR and result.err.count('"risk": "unfenced-data"') == 1
+    assert hashell("check", ACCEPT, "-", stdin=text).code == 0
+    assert hashell("check", "-", stdin=template.format(DISK)).code == 0
+    assert hashell("check", "-", stdin=f"configure\n{text.removeprefix('configure')}\ncommit {ACCEPT}\n").code == 0
+
+
+def test_manual_explains_every_name() -> None:
+    page = (Path(__file__).parents[2] / "docs/operate/shell.md").read_text()
+    assert [hazard for hazard in Hazard if f"`{hazard}`" not in page] == []
+
+
 def test_existing_risk_does_not_block_other_changes(hashell: Hashell) -> None:
     assert hashell("-F", "configure", *DISK.split(), ACCEPT).code == 0
     assert hashell("-F", "resource", "param", "disk", "set", "options", "noatime").code == 0

@@ -6,6 +6,7 @@ import subprocess
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 from typing import cast
+from unittest.mock import Mock
 
 import pytest
 
@@ -150,5 +151,5 @@ def test_fence_device_stays_stopped_if_sbd_did_not_restart(
     told: list[object] = []
     with pytest.raises(HashellError):
         setup_ = Setup("SBD_DEVICE=/dev/sdb\n", Timeouts())
-        execute_plan(rollout.plan(cast(LocalCluster, None), machines(EMPTY, EMPTY), setup_), told.append)
+        execute_plan(rollout.plan(cast(LocalCluster, Mock()), machines(EMPTY, EMPTY), setup_), told.append)
     assert done == released and len(told) == len(lame)

@@ -44,7 +44,9 @@ def walk(value):
 @pytest.mark.parametrize("subject", ["dbs", "files"])
 @pytest.mark.parametrize("record", [add_ban, add_data_status])
 def test_advice_is_to_bring_back_the_node_with_the_data(hashell: Hashell, cib_file: Path, record, subject: str) -> None:
-    assert hashell("-F", "configure", "load", "update", "-", stdin=CONFIGURATION).code == 0
+    assert (
+        hashell("-F", "--accept-risk=unfenced-data", "configure", "load", "update", "-", stdin=CONFIGURATION).code == 0
+    )
     assert hashell("configure", "delete", "node3").code == 0
     let_run(cib_file, db="node2")
     cib = Cib(etree.parse(cib_file).getroot())

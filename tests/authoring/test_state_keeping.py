@@ -97,9 +97,9 @@ def test_only_an_update_keeps_ordinary_node_attributes(hashell: Hashell, method:
 
 
 def test_value_under_a_rule_does_not_state_the_end_of_a_stop(hashell: Hashell) -> None:
-    run(hashell, "resource stop a")
     Path("a.crm").write_text(f"primitive a {DUMMY} meta rule date gt 2999-01-01 target-role=Started")
-    assert "target-role=Stopped" in run(hashell, "configure load update a.crm")
+    run(hashell, "configure load update a.crm", "resource stop a")
+    assert "meta target-role=Stopped" in run(hashell, "configure load update a.crm")
 
 
 def test_editor_of_the_monitor_keeps_a_stop_when_it_loads_a_file(hashell: Hashell) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from lxml import etree
 from lxml.etree import _Element as Element
 
 from hashell.grammar.edit.nvpairs import add_pair, delete_pair, set_pair, set_parameter
@@ -40,6 +41,9 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
             pair.set("value", value)
         if not pairs and block.get("id-ref") is None:
             add_pair(cib, block, attribute, value)
+    if all(block.find("rule") is not None for block in owner.findall(_META)):  # at times, no rule may apply
+        block = etree.SubElement(owner, _META, id=cib.ids().new(f"{owner.get('id')}-{_META}"))
+        add_pair(cib, block, attribute, value)
     for child in against:
         ident = child.get("id", "")
         if follow:

@@ -49,11 +49,9 @@ def load_database(run, tmp_path):
     assert 'current-replicas-db="node1 node2"' in run("configure show")
 
 
-def remove_dc_version(run, tmp_path):
-    """Replace the configuration with a file of the user's own, which lacks the property on which the lists depend."""
-    path = tmp_path / "own.crm"
-    path.write_text(re.sub(r"dc-version=\S+", "", run("configure show")))
-    run(f"-F -w configure load replace {path}")
+def remove_dc_version(run):
+    """Remove the property on which the lists depend."""
+    run("-F -w configure filter 'sed s/dc-version=[^[:space:]]*//'")
 
 
 def test_an_outdated_replica_is_promoted_only_by_force(run, tmp_path):
@@ -81,7 +79,7 @@ def test_an_outdated_replica_is_promoted_only_by_force(run, tmp_path):
 
 def test_a_forced_promotion_says_what_is_lost(run, tmp_path):
     run("-w cluster start --embedded 2")
-    remove_dc_version(run, tmp_path)
+    remove_dc_version(run)
     load_database(run, tmp_path)
     run("-w node standby node2")
     run("-y -w node standby node1")

@@ -116,7 +116,7 @@ def _hashell(command: str) -> tuple[int, str, str]:
         sys.stdin = io.StringIO(Path(words[words.index("<") + 1]).read_text(errors="replace"))
         words = words[: words.index("<")]
     sys.stdout, sys.stderr = io.StringIO(), io.StringIO()
-    code = main(words)
+    code = main(["--keep-going", *words])  # as crmsh does
     out, err = sys.stdout.getvalue(), sys.stderr.getvalue()
     return code, out, err + ("Traceback" if code == 70 else "")
 

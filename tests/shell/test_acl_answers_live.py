@@ -28,6 +28,8 @@ role no-history write xpath:/cib deny xpath:"//lrm_resource[@id='web']"
 role no-status read xpath:/cib deny tag:status
 role no-settings read xpath:/cib deny ref:home deny xpath:"//nvpair[@name='fake' or @name='batch-limit']"
 role no-password read xpath:/cib deny xpath:"//nvpair[@name='passwd']" deny tag:acls
+role narrow deny xpath:/cib write ref:idle
+acl_target owner narrow
 acl_target historian no-history
 acl_target auditor no-status
 acl_target tenant no-settings
@@ -94,6 +96,13 @@ def test_a_hidden_answer_is_unknown_and_fails(user: str, line: str) -> None:
 def test_an_answer_that_is_visible_is_given(user: str, line: str, answer: str) -> None:
     code, text = run_as(user, line)
     assert code == 0 and answer in text
+
+
+def test_a_user_who_sees_one_resource_can_change_it_but_not_await_the_result() -> None:
+    assert "idle" in run_as("owner", "configure show")[1]
+    assert run_as("owner", "-F resource param idle set fake two")[0] == 0
+    assert run_as("owner", "-F resource start idle")[0] == 0
+    assert run_as("owner", "-w resource stop idle")[0] == ExitCode.INSUFFICIENT_PRIV
 
 
 def test_the_api_reports_a_resource_with_hidden_history_as_unknown() -> None:

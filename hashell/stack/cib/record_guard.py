@@ -126,7 +126,7 @@ class RecordGuard:
         if conversion.root_attributes != _read_settings(cib):
             for name in _read_settings(cib).keys() - conversion.root_attributes.keys():
                 del root.attrib[name]
-            root.attrib.update(conversion.root_attributes)
+            root.attrib.update(list(conversion.root_attributes.items()))
             changes = patchset.refresh_root(cib, root, changes)
         # Only the header has the next version, because an ACL may forbid the user to change the root.
         root.set("epoch", str(CibVersion.of(root).epoch + 1))

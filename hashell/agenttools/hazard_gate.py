@@ -95,14 +95,14 @@ def _find_risks(before: etree._Element, after: etree._Element, source: Source) -
     from hashell.authoring.record_keeping import check_overrides
     from hashell.client.connection import Connection
     from hashell.model.cib.merge import are_elements_equal
-    from hashell.operations.commit import find_configuration_risks
+    from hashell.operations.commit import find_change_risks
     from hashell.operations.harm import NO_QUORUM, Risk
-    from hashell.operations.risks import find_risks
 
     risks = [*map(Risk.of_data_loss, check_overrides(before, after, transient=True))]
     if not isinstance(source, LiveSource):
-        return [*risks, *find_configuration_risks(before, after)]
-    if not are_elements_equal(before.find("configuration"), after.find("configuration")):
-        with contextlib.closing(Connection(place=lambda: source)) as connection:
-            risks += [NO_QUORUM] if connection.run(connection.cluster().lacks_quorum()) else []
-    return [*risks, *find_risks(before, after, source)]
+        return [*risks, *find_change_risks(before, after, None)]
+    with contextlib.closing(Connection(place=lambda: source)) as connection:
+        is_stored = not are_elements_equal(before.find("configuration"), after.find("configuration"))
+        if is_stored and connection.run(connection.cluster().lacks_quorum()):
+            risks.append(NO_QUORUM)
+        return [*risks, *find_change_risks(before, after, source, connection)]

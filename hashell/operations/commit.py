@@ -27,7 +27,7 @@ from hashell.model.secrets import has_secrets
 from hashell.operations.actions import Edit
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State
-from hashell.operations.harm import Risk, refuse_risks
+from hashell.operations.harm import Risk
 
 if TYPE_CHECKING:
     from lxml.etree import _Element as Element
@@ -140,7 +140,7 @@ class Commit:
             current = deepcopy(cib.root)
             self._apply(cib)
             # Two changes that are safe alone may not be so together: one disables fencing, the other adds data.
-            context.require_accepted(_find_risks(current, cib.root, source))
+            context.require_accepted(find_change_risks(current, cib.root, source))
 
         cluster.takes_back = tuple(takes_back)
         try:
@@ -174,18 +174,10 @@ def announce_risks(context: Context, before: Element, after: Element) -> None:
 def list_risks(context: Context, before: Element, after: Element) -> list[Risk]:
     """Return the risks of a change to a context's cluster or file."""
     source = context.cluster().source if context.checks_risks else None
-    return _find_risks(before, after, source, context.connection)
+    return find_change_risks(before, after, source, context.connection)
 
 
-def refuse_hazards(before: Element, after: Element, source: Source | None) -> None:
-    """Raise HashellError if a change has a hazard. This is for the bundled tools, whose --force skips the call.
-
-    Both CIBs must be complete, and are not modified. Quorum is not checked, because agents write without it.
-    """
-    refuse_risks(_find_risks(before, after, source if isinstance(source, LiveSource) else None), "--force")
-
-
-def _find_risks(
+def find_change_risks(
     before: Element, after: Element, cluster: Source | None, connection: Connection | None = None
 ) -> list[Risk]:
     """Return the risks of a change to a running cluster or, without one, those that the configuration shows.

@@ -17,7 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 from hashell.operations import guard
-from hashell.operations.commit import Commit, commit_edit, refuse_hazards
+from hashell.operations.commit import Commit, commit_edit
 from hashell.shell.session import Session
 from hashell.tui.cluster_changes.command_runner import classify_command
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
@@ -173,13 +173,6 @@ def test_automatic_rollback_is_not_refused(hashell: Hashell, cib_file: Path) -> 
     with closing(context.connection):
         commit_edit(context, disable_fencing)
     assert "stonith-enabled=false" in hashell("configure", "show").out
-
-
-def test_bundled_tool_is_told_to_use_force(cib_file: Path) -> None:
-    before, after = (etree.parse(path).getroot() for path in (cib_file, "shadow.disk"))
-    refuse_hazards(after, after, None)
-    with pytest.raises(HashellError, match="--force"):
-        refuse_hazards(before, after, FileSource(cib_file))
 
 
 def test_draft_of_the_monitor_needs_the_confirmation_of_its_risk(cib_file: Path) -> None:

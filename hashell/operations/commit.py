@@ -16,15 +16,14 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.authoring.deletion_checks import deleted_resources, list_services
-from hashell.authoring.hazard_checks import find_hazards
-from hashell.authoring.record_keeping import check_adoptions, check_overrides, keep_records
+from hashell.authoring.record_keeping import check_adoptions, keep_records
 from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
-from hashell.grammar.diagnostics import OneNodeOnly
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import has_secrets
 from hashell.operations.actions import Edit
+from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State
 from hashell.operations.harm import Risk
@@ -34,7 +33,6 @@ if TYPE_CHECKING:
 
     from hashell.authoring.workspace import Workspace
     from hashell.client.connection import Connection
-    from hashell.grammar.agent_metadata import AgentDirectory
     from hashell.model.data_records import RecordKey
 
 #: How long a deletion waits for probes, unless the user has given a limit. A probe's default timeout is 20 s.
@@ -192,15 +190,6 @@ def find_change_risks(
     return find_commit_risks(
         before, after, cluster, agents, may_log_in=connection is not None and not connection.is_local
     )
-
-
-def find_configuration_risks(before: Element, after: Element, agents: AgentDirectory | None = None) -> list[Risk]:
-    """Return the risks that a change introduces and that the configuration alone shows, as in a CIB file."""
-    risks = [*map(Risk.of_data_loss, check_overrides(before, after))]
-    for each in find_hazards(Cib(before), Cib(after), agents):
-        warning = each.as_warning() if isinstance(each, OneNodeOnly) else each
-        risks.append(Risk.of_data_loss(warning)._replace(hazard=each.hazard))
-    return risks
 
 
 def protect_replicas(context: Context, before: Element, after: Element) -> None:

@@ -37,7 +37,7 @@ from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, score
-from hashell.operations.commit import find_configuration_risks
+from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
 from hashell.operations.guests import find_unfit_targets

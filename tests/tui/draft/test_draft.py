@@ -198,7 +198,7 @@ def test_losing_the_last_fence_device_is_reported_only_for_that_change(path: Pat
         path.read_text().replace('name="stonith-enabled" value="false"', 'name="stonith-enabled" value="true"')
     )
     draft = draft_of(path)
-    draft.put("primitive power stonith:fence_ipmilan params ip=192.0.2.3")
+    draft.put("primitive power stonith:fence_ipmilan params ip=192.0.2.3 pcmk_host_list=node1")
     draft.commit(force=True)
     draft.put("property stonith-enabled=false")
     [told] = [one for one in draft.findings() if "fencing" in one.diagnostic.text()]

@@ -30,7 +30,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.replica_list import split_nodes
 from hashell.model.rolling_markers import find_rolling_markers
-from hashell.operations.commit import announce_risks, commit_workspace, find_configuration_risks
+from hashell.operations.commit import announce_risks, commit_workspace
+from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host

@@ -20,7 +20,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 from hashell.operations.actions import edit_copy
-from hashell.operations.commit import commit_workspace, find_configuration_risks
+from hashell.operations.commit import commit_workspace
+from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.operations.wait import wait_for_startup
 from hashell.shell.commands import corosync
 from hashell.shell.session import Session

@@ -33,7 +33,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 from hashell.model.release import VERSION
-from hashell.operations.commit import find_configuration_risks
+from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync

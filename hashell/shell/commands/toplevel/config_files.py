@@ -55,7 +55,7 @@ def check(session: Session, words: Arguments) -> ExitCode:
 def _check_configuration(session: Session, text: str, file: str, agents: AgentDirectory) -> list[Diagnostic]:
     """Return the problems of a configuration. A risk for which a commit would be refused is an error."""
     from hashell.grammar.checks.config_file import check_text
-    from hashell.operations.commit import find_configuration_risks
+    from hashell.operations.configuration_risks import find_configuration_risks
 
     risks: list[Risk] = []
 
@@ -76,7 +76,7 @@ def _check_script(session: Session, text: str, file: str, agents: AgentDirectory
     from hashell.grammar.configuration import Configuration
     from hashell.grammar.edit.statements import Mode, apply_statements
     from hashell.model.cib.document import empty_cib
-    from hashell.operations.commit import find_configuration_risks
+    from hashell.operations.configuration_risks import find_configuration_risks
 
     calls, found = parse_script(text, file, [session.root])
     plain = takewhile(lambda call: call.command.statement or call.command.read_only or call.name == _COMMIT, calls)

@@ -77,11 +77,11 @@ def test_checks_need_no_login_and_have_no_body(server):
 
 
 def test_value_is_rewritten_or_refused(site, server):
-    def post(settings, **more):
-        body = {"text": f"primitive exact ocf:pacemaker:Dummy {settings}", **more}
+    def post(settings):
+        body = {"text": f"primitive exact ocf:pacemaker:Dummy {settings}"}
         return server.request("POST", "/v1/apply", body, site.admin_token)
 
-    assert post("utilization memory=16G", force=True).json["reason"] == "invalid-value"
+    assert post("utilization memory=16G").json["diagnostics"][0]["reason"] == "invalid-value"
     clear = "meta target_role=Stopped op monitor interval=P1D"
     assert [post(clear).json["changed"] for _ in range(2)] == [True, False]
     shown = site.shell("configure", "show", "exact")

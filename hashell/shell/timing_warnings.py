@@ -65,7 +65,8 @@ def confirm_sbd_timing(session: Session, setup: Setup, after: _Element) -> None:
 
     if isinstance(source, LiveSource):
         risks = compare_timing(source, CibQuery(session.cib().root), query, later=use_disks)
-        session.confirm_risks(risk for risk in risks if risk.hazard)  # disks that are still blank cannot be read
+        # Disks that are still blank cannot be read, which is no reason for a warning.
+        session.confirm_risks(risk for risk in risks if getattr(risk.warning, "subject", None) != "")
 
 
 def warn_of_dlm_token(session: Session) -> None:

@@ -51,7 +51,8 @@ def _summarize(cib: _Element) -> list[object]:
             found.append((agent, directories, is_managed, top.get("id"), top.tag, query.is_promotable(top)))
     if not found:
         return []
-    lasting = cib.xpath("configuration/constraints/*[not(starts-with(@id, 'cli-'))] | configuration/tags")
+    rules = (*cib.iterfind("configuration/constraints/*"), *cib.iterfind("configuration/tags/*"))
+    lasting = (each for each in rules if not each.get("id", "").startswith("cli-"))
     pairs = (pair for pair in cib.iterfind("configuration/nodes//nvpair") if pair.get("name") not in _NODE_MODES)
     attributes = [(pair.get("name"), pair.get("value")) for pair in pairs]
     constraints = [etree.tostring(each, with_tail=False) for each in lasting]

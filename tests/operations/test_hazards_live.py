@@ -5,9 +5,12 @@ from __future__ import annotations
 import json
 import subprocess
 from collections.abc import Iterator
+from unittest.mock import Mock
 
 import pytest
 
+from hashell.shell.commands.cluster import setup
+from tests.grammar.constraint_text.constraints import configured
 from tests.operations.test_acceptance_live import assert_request_is_refused, assert_script_is_refused, run_script
 from tests.server.harness import HASHELL, Site, served_cluster
 from tests.support.patience import wait_until
@@ -66,6 +69,14 @@ def test_accepted_risk_fails_health_and_blocks_no_other_change(site: Site) -> No
     assert ("no-host-list", "problem") in [(each["id"], each["state"]) for each in json.loads(done.stdout)["checks"]]
     site.shell("configure", "rename", "one", "renamed")
     site.shell("-F", "configure", "delete", "renamed")
+
+
+def test_join_is_refused_if_a_device_would_fence_the_first_node_for_the_new_one(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(setup, "fetch_cib", lambda contact: configured(f"node 1: first\n{DEVICE}").root)
+    setup._confirm_further_node(session := Mock(), Mock())
+    assert [risk.hazard for risk in session.confirm_risks.call_args.args[0]] == ["no-host-list"]
 
 
 def test_minority_runs_after_unblock_until_the_others_return(site: Site) -> None:

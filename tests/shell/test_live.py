@@ -34,6 +34,21 @@ def test_embedded_cluster_is_started_used_and_destroyed(live: Hashell, tmp_path:
     assert live("cluster", "status").code == 7
 
 
+def test_corosync_conf_cannot_make_watchdog_fencing_unsafe(live):
+    assert live("cluster", "start", "--embedded", "2").code == 0
+    try:
+        assert live("-w", "cluster", "wait_for_startup", "60").code == 0
+        for words in (("set", "quorum.two_node", "0"), ("reload",)):
+            assert live("corosync", *words).code == 0
+        assert live("-F", "configure", "property", "stonith-enabled=true", "stonith-watchdog-timeout=60s").code == 0
+        change = ("corosync", "set", "quorum.two_node", "1")
+        assert live("-F", *change).code == 11 and live("corosync", "get", "quorum.two_node").out.strip() == "0"
+        assert live("--accept-risk=unsafe-timing", *change).code == 0
+        assert live("-F", "corosync", "reload").code == 11
+    finally:
+        assert live("cluster", "destroy", "-y").code == 0
+
+
 def test_commit_and_health_report_unsafe_timing(live):
     assert live("cluster", "start", "--embedded", "1").code == 0
     try:

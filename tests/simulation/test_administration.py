@@ -26,11 +26,17 @@ def list_excused(scenario):
     return [line for line in scenario.cluster.log if 'WAIVER of "the services run"' in line]
 
 
-@pytest.mark.parametrize("remedy", ["follow_advice subject=data", "revert", "load_export method=restore"])
+@pytest.mark.parametrize("remedy", ["follow_advice subject=data", "revert"])
 def test_a_command_starts_a_stopped_service_again(replay, remedy):
     stop = PAIR + "operation stop subject=store wait=15\n"
     assert list_excused(replay(f"{stop}serve"))
     assert not list_excused(replay(f"{stop}operation {remedy}\nserve"))
+
+
+def test_a_restore_keeps_a_later_stop(replay):
+    assert list_excused(
+        replay(f"{PAIR}operation stop subject=store wait=15\noperation load_export method=restore\nserve")
+    )
 
 
 def test_a_deletion_that_ignores_the_stop_order_is_noticed(replay, monkeypatch):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from hashell.model.cib.hidden_parts import Hidden, mark_hidden_parts
 from hashell.server.console.overview import build_overview
 from hashell.status.dashboard.snapshot import snapshot_of
 from tests.status.clusters import cluster
@@ -64,5 +65,6 @@ def test_a_filtered_cib_has_no_verdict_but_still_a_version():
 def test_a_hidden_status_is_not_reported_as_an_outage():
     cib = cluster()
     cib.remove(cib.find("status"))
+    mark_hidden_parts(cib, Hidden.STATE)
     overview = build_overview(snapshot_of(cib), (), restricted=True)
     assert {entry["tone"] for entry in [overview, *overview["nodes"], *overview["resources"]]} == {"unknown"}

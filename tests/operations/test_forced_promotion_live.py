@@ -69,7 +69,7 @@ def test_an_outdated_replica_is_promoted_only_by_force(run, tmp_path):
     export = tmp_path / "export.crm"
     export.write_text(run("configure show").replace("current-replicas-db=node1", "current-replicas-db=node2"))
     run("resource force-promote db node2", fails=True)
-    run("-w resource meta db-clone set track-replicas flase")
+    run("-w resource meta db-clone set track-replicas flase", fails=True)
     run("-F -w configure rename db-clone renamed")
     run(f"-F -w configure load replace {export}")
     run("-y -w maintenance on")

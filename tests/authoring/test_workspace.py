@@ -15,6 +15,7 @@ from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.edit.statements import Mode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.hazards import Hazard
 from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
 from hashell.status.simulation.plan import plan_of
@@ -95,7 +96,8 @@ def test_disabling_fencing_gives_a_warning(path: Path) -> None:
     user = User()
     space = open_workspace(path, user)
     write(space, "property stonith-enabled=false")
-    assert commit(space)
+    with user.accepting([Hazard.UNFENCED_DATA]):
+        assert commit(space)
     assert any("fencing is disabled: a lost node" in text for text in user.told)
 
 

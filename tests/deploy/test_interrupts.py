@@ -59,6 +59,7 @@ RUNNING = cast(
         is_idle=lambda: False,
         check_leaves_nothing=check_leaves_nothing,
         ask=lambda _: empty_cib(),
+        confirm_conf=lambda *_: None,
         review=lambda _: None,
         review_deletion=lambda *_: None,
     ),
@@ -239,6 +240,7 @@ def test_corosync_conf_is_given_to_all_nodes_or_to_none(tmp_path: Path, monkeypa
     monkeypatch.setattr(corosync_conf, "all_hosts", lambda _: hosts)
     monkeypatch.setattr(corosync_conf, "own_host", lambda _: hosts[0])
     monkeypatch.setattr(conf_updates, "check_machines", lambda *_: None)
+    monkeypatch.setattr(corosync_conf, "confirm_conf_timing", lambda *_: None)
     told = Told()
     corosync_conf.set_(session(told), ["totem.tokn", "5000"])
     assert "did you mean token?" in told[0] and "tokn: 5000" in hosts[0].settings.corosync_conf.read_text()
@@ -362,7 +364,7 @@ def test_a_node_is_listed_on_all_others_also_when_it_joins_again(
         },
     ).items():
         monkeypatch.setattr(cluster_join, name, work)
-    monkeypatch.setattr(conf_updates, "reload", lambda host: reloaded.append(host.name))
+    monkeypatch.setattr(conf_updates, "reload", lambda host, **_: reloaded.append(host.name))
     again = JoinTarget(one, CorosyncText(full), ["192.0.2.12"], None)
     execute_plan(cluster_join.plan(RUNNING, Options(), again), Told())
     assert three.settings.corosync_conf.read_text() == full and reloaded == ["node1"]

@@ -6,6 +6,7 @@ import subprocess
 from contextlib import suppress
 from pathlib import Path
 from typing import cast
+from unittest.mock import Mock
 
 import pytest
 
@@ -78,7 +79,7 @@ def test_removal_plan_lists_its_steps(tmp_path: Path) -> None:
     settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
     settings.corosync_conf.write_text(generate_corosync_conf("office", {"node1": "192.0.2.11", "node2": "192.0.2.12"}))
     one, two = Reached("node1", settings, local=True), Reached("node2", settings)
-    assert node_removal.plan(cast(LocalCluster, None), [two], [one]).lines() == [
+    assert node_removal.plan(Mock(spec=LocalCluster), [two], [one]).lines() == [
         "remove node2 from the cluster:",
         "  stop the cluster on node2",
         f"  write {settings.corosync_conf} on node1",

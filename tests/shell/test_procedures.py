@@ -46,7 +46,10 @@ class Shrinking:
 
     def remove(self) -> None:
         cluster = cast(
-            LocalCluster, SimpleNamespace(check_leaves_nothing=lambda *_: None, review_deletion=lambda *_: None)
+            LocalCluster,
+            SimpleNamespace(
+                check_leaves_nothing=lambda *_: None, confirm_conf=lambda *_: None, review_deletion=lambda *_: None
+            ),
         )
         plan = node_removal.plan(cluster, self.hosts[2:], self.hosts[:2])
         execute_plan(replace(plan, endings=()), lambda _: None)

@@ -90,15 +90,11 @@ def test_an_outdated_node_gains_no_quorum_from_a_replacement(run, hashell, tmp_p
     assert {each.value.diagnostics[0].stable_reason() for each in (removal, replacement)} == {"no-quorum"}
     assert 'current-replicas-db="node1 node2"' in run("configure show")
 
-    unblock, clearstate, ignore, restore = re.findall("`([^`]+)`", replacement.value.diagnostics[0].remedy())
-    run(f"-y {unblock}", fails=has_third_node)
-    if has_third_node:
-        for command in (clearstate.replace("NODE", "node1"), clearstate.replace("NODE", "node3"), ignore):
-            run(f"-y {command}")
+    (unblock,) = re.findall("`([^`]+)`", replacement.value.diagnostics[0].remedy())
+    run(f"-y {unblock}")
     wait_until(lambda: "Promoted" in hashell("resource", "locate", "db-clone").out, timeout=60)
     replace_node1(cluster, contact)
     wait_until(lambda: 'current-replicas-db="node1 node2"' in hashell("configure", "show").out, timeout=60)
-    run(restore)
 
 
 def test_replacing_the_only_listed_node_needs_a_forced_promotion(run, hashell, tmp_path, monkeypatch):  # noqa: F811

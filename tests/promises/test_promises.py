@@ -25,7 +25,7 @@ def promised(name: str) -> set[str]:
 def test_no_recorded_interface_is_missing(name: str) -> None:
     gone = promised(name) - TODAY[name]()
     assert promised(name) and not gone, (
-        f"docs/reference/compatibility.md promises these to users of 1.x: {sorted(gone)}"
+        f"docs/reference/compatibility.md promises these to users: {sorted(gone)}"
     )
 
 

@@ -8,7 +8,7 @@ import sys
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import LOCAL_NAMES, agent_meta, attribute_target
 from hashell.agenttools.options import Options
-from hashell.agenttools.value_guard import guard_pair
+from hashell.agenttools.value_guard import guard_dampening, guard_pair
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import CIB_VARIABLES
@@ -70,6 +70,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     if not name and not given.refresh:
         print("attrd_updater: Command requires --name or --pattern argument", file=sys.stderr)
         return ExitCode.USAGE
+    given.delay = guard_dampening(given.delay)
     client = create_client(settings, "attrd_updater")
     try:
         if given.refresh:

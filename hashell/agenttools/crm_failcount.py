@@ -12,7 +12,7 @@ from hashell.agenttools.options import Options
 from hashell.model.cib.hidden_parts import Hidden
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import xpath_literal
-from hashell.model.values.durations import parse_interval
+from hashell.model.values.misreadings import exact_milliseconds
 from hashell.model.values.scores import add_scores, score, score_text
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import CIB_VARIABLES
@@ -32,7 +32,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     given = options.parse(words)
     if not given.command or not given.resource:
         options.error("--resource and either --query or --delete are required")
-    given.milliseconds = parse_interval(given.interval or "0")
+    given.milliseconds = exact_milliseconds(given.interval or "0")
     if given.interval and (not given.operation or given.milliseconds is None):
         options.error("--interval needs a duration such as 10s, and --operation")
     return given

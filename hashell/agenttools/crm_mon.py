@@ -20,7 +20,7 @@ from hashell.client.sources import LiveSource
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.values.durations import milliseconds
+from hashell.model.values.misreadings import exact_milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.wire.pacemaker.unix_accounts import may_act_as
 from hashell.status.crm_mon.facts import Facts, facts_of, gather
@@ -65,7 +65,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_mon` and return the exit code. Raises HashellError if the status cannot be read or written."""
     given = _parse(words)
     interval = given.interval or (_SCREEN_INTERVAL if given.interactive else _FILE_INTERVAL)
-    seconds = (milliseconds(interval) or 0) / 1000
+    seconds = (exact_milliseconds(interval) or 0) / 1000
     if given.interactive:
         from hashell.agenttools.status_screen import watch
 

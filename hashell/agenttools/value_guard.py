@@ -35,6 +35,18 @@ def guard_pair(section: str, tag: str, name: str, value: str) -> tuple[str, str]
     return name, value
 
 
+def guard_dampening(delay: str | None) -> str | None:
+    """Return a node attribute's dampening in a form that the attribute manager reads as meant. Raises ToolError."""
+    if not delay or _is_agent():
+        return delay
+    from hashell.model.values.misreadings import check_timeout
+
+    found = check_timeout(delay)
+    if found and not found.exact:
+        raise ToolError(f"{found.describe('--delay', delay)}; {found.hint}", ExitCode.USAGE)
+    return found.exact if found else delay
+
+
 @contextmanager
 def guard_edit(cib: Cib) -> Iterator[None]:
     """Rewrite the values that a `with` block gives a CIB. Raises ToolError."""

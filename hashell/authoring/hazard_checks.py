@@ -9,6 +9,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.authoring.diagnostics import UnfencedData, UnsafeSetting
+from hashell.authoring.duplicate_resources import find_duplicates
 from hashell.grammar.diagnostics import OneNodeOnly
 from hashell.model.hazards import Hazard
 from hashell.model.query.dlm import uses_dlm
@@ -47,7 +48,9 @@ def find_hazards(before: Cib | None, after: Cib, agents: AgentDirectory | None =
     """
     yield from _check_unfenced_data(before, after)
     yield from _check_options(before, after)
+    yield from _check_stop_failures(before, after)
     yield from _check_clones(before, after)
+    yield from _check_duplicates(before, after)
     if has_fence_device(after.query):
         yield from _check_fence_targets(before, after, agents)
 
@@ -153,7 +156,24 @@ def _check_options(before: Cib | None, after: Cib) -> Iterator[UnsafeSetting]:
             yield UnsafeSetting(hazard=hazard, message=f"{option}=false: {names} {effect}", hint=hint)
 
 
-# -- clones --------------------------------------------------------------------------------------------------------
+def _check_stop_failures(before: Cib | None, after: Cib) -> Iterator[UnsafeSetting]:
+    if names := _join_ids(_list_new_primitives(before, after, _list_ignoring_stop_failures)):
+        message = f"on-fail=ignore: if {names} fails to stop or demote, another node takes over while it still writes"
+        hint = "set on-fail=fence or on-fail=block for these operations"
+        yield UnsafeSetting(hazard=Hazard.IGNORED_STOP_FAILURE, message=message, hint=hint)
+
+
+def _list_ignoring_stop_failures(query: CibQuery) -> list[_Element]:
+    def is_ignoring(primitive: _Element) -> bool:
+        is_promotable = any(map(query.is_promotable, primitive.iterancestors("clone", "master")))
+        operations = ("stop", "demote") if is_promotable else ("stop",)
+        policies = (value for name in operations for value in query.operation_meta(primitive, name).possible("on-fail"))
+        return "ignore" in map(str.lower, policies)
+
+    return list(filter(is_ignoring, list_data_resources(query)))
+
+
+# -- second instances ----------------------------------------------------------------------------------------------
 
 
 def _check_clones(before: Cib | None, after: Cib) -> Iterator[OneNodeOnly]:
@@ -170,6 +190,16 @@ def _check_clones(before: Cib | None, after: Cib) -> Iterator[OneNodeOnly]:
 def _list_unsafe_clones(query: CibQuery) -> list[_Element]:
     multiplied = (each for each in query.primitives() if find_multiplier(query, each) is not None)
     return [each for each in multiplied if describe_second_instance(query, each)]
+
+
+def _check_duplicates(before: Cib | None, after: Cib) -> Iterator[UnsafeSetting]:
+    found = find_duplicates(after)
+    known = find_duplicates(before) if found and before is not None else {}
+    for claim, names in found.items():
+        if len(names) > len(known.get(claim, ())):
+            message = f"{' and '.join(names)} have {claim}, so several nodes could use it at once"
+            hint = "give each resource its own, or keep them on one node with a group or a mandatory colocation"
+            yield UnsafeSetting(hazard=Hazard.DUPLICATE_RESOURCE, message=message, hint=hint)
 
 
 # -- fence devices -------------------------------------------------------------------------------------------------

@@ -26,3 +26,7 @@ class Hazard(StrEnum):
     UNFIT_TARGET = "unfit-target"  #: a guest would move to a node that cannot run it, which reboots the guest
     NFS_DELEGATIONS = "nfs-delegations"  #: after a failover, two NFS clients could hold the same lock
     SAMBA_SYNC = "samba-sync"  #: Samba would acknowledge writes that a failover loses
+    DUPLICATE_RESOURCE = "duplicate-resource"  #: two resources could use one address, disk or guest on different nodes
+    IGNORED_STOP_FAILURE = "ignored-stop-failure"  #: `on-fail=ignore` applies to the stop or demotion of data
+    OVERWRITTEN_DISK = "overwritten-disk"  #: a disk that holds data would become an SBD disk
+    DELETED_MEMBER = "deleted-member"  #: a reload of corosync.conf would expel a node that is running

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import ipaddress
 from typing import TYPE_CHECKING
 
-from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, Trait, trait_of
+from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE, Trait, trait_of
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.start_alone import list_replicated
 from hashell.model.values.scalars import boolean, integer, is_true
@@ -29,6 +30,15 @@ _EXCLUSIVE_STORAGE = (
 )  # fmt: skip
 #: The parameters of IPaddr2 with which an address is meant to be on several nodes.
 _SHARED_ADDRESS = ("clusterip_hash", "unique_clone_address", "lvs_support")
+#: Agent type -> the parameters that together name its disk or guest. The first one is required.
+_SUBJECTS = {
+    "Filesystem": ("device",),
+    "LVM": ("volgrpname",),
+    "LVM-activate": ("vgname", "lvname"),
+    "VirtualDomain": ("config",),
+    "Xen": ("xmfile",),
+    "ZFS": ("pool",),
+}
 
 
 def list_data_resources(query: CibQuery) -> list[_Element]:
@@ -75,6 +85,30 @@ def describe_second_instance(query: CibQuery, primitive: _Element) -> str:
     if _is_exclusive_storage(query, agent.type, given):
         return f"the storage of {name} would be active on several nodes at once, which destroys its data"
     return ""
+
+
+def describe_claim(query: CibQuery, primitive: _Element) -> str:
+    """Return the address, disk or guest that a primitive needs for itself, as parameters, or "" if none is known."""
+    agent = query.agent(primitive).type
+    names = (ADDRESSES[agent], NAMESPACE) if agent in ADDRESSES else _SUBJECTS.get(agent, ())
+    if not names:
+        return ""
+    given = query.parameters(primitive)
+    value = given.get(names[0], "")
+    if not value or set(names) & set(given.conditional_names()) or not describe_second_instance(query, primitive):
+        return ""
+    if agent == "Filesystem" and (":/" in value or value.startswith("//")):  # a network share without an fstype
+        return ""
+    subject = f"{names[0]}={value}"
+    if agent in ADDRESSES:
+        try:
+            address = ipaddress.ip_address(value)
+        except ValueError:
+            return ""
+        subject = f"ip={address}"
+        if address.is_link_local:  # it is unique only on its link
+            names = (*names, "nic")
+    return " ".join([subject, *(f"{name}={given[name]}" for name in names[1:] if given.get(name))])
 
 
 def _is_shared_address(query: CibQuery, primitive: _Element, given: Attributes) -> bool:

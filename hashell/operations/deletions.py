@@ -185,10 +185,6 @@ def refuse_empty_input(statements: Collection[Statement]) -> None:
         )
 
 
-class WouldInterrupt(HashellError):
-    """A configuration change was refused because it would delete a running resource."""
-
-
 def find_running(context: Context, workspace: Workspace, names: Collection[str]) -> str:
     """Return the first of the named resources that is active according to the operation history, or ""."""
     if not names or workspace.present().find("status/node_state") is None:
@@ -215,9 +211,8 @@ def refuse_deleting_running(
     name = find_running(context, workspace, [name for name in gone if name not in devices])
     if name:
         forced = forced or f"configure delete --force {name}"
-        fault = failed(
+        raise failed(
             f"resource {name} is running, can't delete it",
             f"stop it first: resource stop {name}; or: {forced}",
             reason="resource-running",
         )
-        raise WouldInterrupt(*fault.diagnostics)

@@ -8,7 +8,9 @@ import sys
 
 import pytest
 
+from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options, duration
+from hashell.agenttools.value_guard import guard_dampening
 
 
 def test_abbreviations_are_accepted_by_crm_attribute_but_not_cibadmin():
@@ -21,6 +23,12 @@ def test_duration_means_what_it_says_or_is_refused():
     assert [duration(text) for text in ("60", "1min", "1m30s", "0.5s")] == [60, 60, 90, 0.5]
     with pytest.raises(argparse.ArgumentTypeError):
         duration("1month")
+
+
+def test_dampening_means_what_it_says_or_is_refused():
+    assert [guard_dampening(text) for text in (None, "0", "5s", "1m30s")] == [None, "0", "5s", "90s"]
+    with pytest.raises(ToolError):
+        guard_dampening("1month")
 
 
 @pytest.mark.parametrize(("date", "warns"), [("2027-03-06T22:00:00-08:00", False), ("2027-03-06T22:00:00PST", True)])

@@ -236,3 +236,62 @@ def test_indirect_change_introduces_a_hazard(before: str, old: str, new: str, ha
 @pytest.mark.parametrize("path", CONFIGURATIONS, ids=lambda path: path.name)
 def test_example_has_no_hazard(path: Path) -> None:
     assert not list_hazards(path.read_text(encoding="utf-8"))
+
+
+TWIN = DISK.replace("primitive r", "primitive s")
+DISKS = f"{NODES}{DISK}\n{TWIN}\n"
+BASE = "primitive base ocf:pacemaker:Dummy\nclone bases base"
+FOLLOWING = "colocation a inf: r bases{0}\ncolocation b inf: s bases{0}"
+
+
+@pytest.mark.parametrize(
+    ("text", "is_unsafe"),
+    [
+        (DISKS, True),
+        (f"{DISKS}group g r s", False),
+        (f"{DISKS}colocation c inf: r s", False),
+        (f"{DISKS}colocation c 100: r s", True),
+        (f"{DISKS}colocation c -inf: r s", True),
+        (f"{DISKS}{BASE}\n{FOLLOWING.format('')}", True),
+        (f"{DISKS}{BASE} meta promotable=true\n{FOLLOWING.format(':Promoted')}", False),
+        (f"{DISKS}location a r -inf: n1\nlocation b s -inf: n2", False),
+        (f"{DISKS}location a r rule -inf: #uname ne n1\nlocation b s rule -inf: #uname ne n2", False),
+        (f"{DISKS}location a r -inf: n1\nlocation b s -inf: n1", True),
+        (f"{DISKS}location a r 100: n1\nlocation b s 100: n2", True),
+        (f"{DISK}\n{TWIN} meta target-role=Stopped", False),
+        (f"{DISK} fstype=gfs2\n{TWIN} fstype=gfs2", False),
+        (f"{DISK}\n{TWIN}".replace("/dev/sdb1", "filer:/srv"), False),
+        (f"{GUEST}\nrsc_template t VirtualDomain params config=/etc/r.xml\nprimitive s @t", True),
+        (f"{VIP}\nprimitive s IPaddr params ip=192.0.2.9", True),
+        (f"{VIP}\nprimitive s IPaddr2 params ip=192.0.2.9 network_namespace=blue", False),
+        ("primitive r IPaddr2 params ip=2001:db8::9\nprimitive s IPv6addr params ipv6addr=2001:DB8:0::9", True),
+        ("primitive r IPaddr2 params ip=fe80::1 nic=a\nprimitive s IPaddr2 params ip=fe80::1 nic=b", False),
+        ("primitive r LVM-activate params vgname=v\nprimitive s LVM-activate params vgname=v", True),
+        (f"{VOLUME}=lvmlockd lvname=a\nprimitive s LVM-activate params vgname=v lvname=b", False),
+    ],
+)
+def test_two_resources_for_one_thing_must_stay_on_one_node(text: str, is_unsafe: bool) -> None:
+    assert ("duplicate-resource" in list_hazards(text)) is is_unsafe
+
+
+def test_only_a_further_duplicate_is_new() -> None:
+    third = DISK.replace("primitive r", "primitive t")
+    assert not list_hazards(f"{DISK}\n{third}", before=DISKS)
+    assert list_hazards(f"{DISKS}{third}", before=DISKS) == ["duplicate-resource"]
+    assert list_hazards(DISKS, before=f"{DISKS}group g r s") == ["duplicate-resource"]
+
+
+@pytest.mark.parametrize(
+    ("text", "is_unsafe"),
+    [
+        (f"{DISK} op stop on-fail=ignore", True),
+        (f"{DISK}\nop_defaults on-fail=ignore", True),
+        (f"{DISK} op stop on-fail=block\nop_defaults on-fail=ignore", False),
+        (f"{DISK} op monitor interval=10s on-fail=ignore", False),
+        ("primitive r ocf:pacemaker:Stateful op demote on-fail=ignore\nclone c r meta promotable=true", True),
+        ("primitive r nginx op stop on-fail=ignore", False),
+    ],
+)
+def test_failed_stop_of_data_may_not_be_ignored(text: str, is_unsafe: bool) -> None:
+    assert ("ignored-stop-failure" in list_hazards(text)) is is_unsafe
+    assert not list_hazards(text, before=text)

@@ -22,9 +22,10 @@ clone dbs db meta promotable=true
 """
 DEVICE = "primitive one stonith:fence_embedded meta target-role=Stopped params plug=node1"
 GUEST = "primitive vm ocf:test:VirtualDomain meta target-role=Stopped\nclone vms vm"
+TWINS = "\n".join(f"primitive {name} ocf:test:VirtualDomain params config=/vm.xml" for name in ("vm", "copy"))
 AGENT = """#!/bin/sh
 test "$1" = meta-data || exit 7
-echo '<resource-agent name="VirtualDomain"><parameters/><actions/></resource-agent>'
+echo '<resource-agent name="VirtualDomain"><parameters><parameter name="config"/></parameters></resource-agent>'
 """
 
 
@@ -43,6 +44,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     ("text", "risk"),
     [
         (GUEST, "unsafe-clone"),
+        (TWINS, "duplicate-resource"),
+        ("op_defaults on-fail=ignore", "ignored-stop-failure"),
         (DEVICE, "no-host-list"),
         (f'{DEVICE} pcmk_host_list="node1 node2"', "same-fence-target"),
         ("property no-quorum-policy=ignore", "ignored-quorum"),

@@ -100,15 +100,13 @@ def test_force_does_not_delete_resources_that_a_text_omits(
     assert "-F" not in refused.err and busy("configure", "show").out == before
 
 
-def test_forced_replace_keeps_running_resources_that_the_file_omits(busy: Hashell) -> None:
-    """This matches crmsh. Without -F, nothing is loaded."""
+@pytest.mark.parametrize("force", [(), ("-F",)])
+def test_replace_loads_nothing_if_the_file_omits_a_running_resource(busy: Hashell, force: tuple[str, ...]) -> None:
     Path("less.crm").write_text("primitive new ocf:pacemaker:Dummy\nproperty stonith-enabled=false\n")
     before = busy("configure", "show").out
-    assert busy("configure", "load", "replace", "less.crm").code == 1 and busy("configure", "show").out == before
-    result = busy("-F", "configure", "load", "replace", "less.crm")
-    after = busy("configure", "show").out
-    assert result.code == 0 and "nothing is deleted" in result.err and "configure delete --force" in result.err
-    assert "primitive new" in after and all(line.split()[1] in after for line in SETUP.splitlines())
+    result = busy(*force, "configure", "load", "replace", "less.crm")
+    assert result.code == 1 and "configure delete --force" in result.err
+    assert busy("configure", "show").out == before
 
 
 def test_empty_text_does_not_delete_even_stopped_resources(hashell: Hashell) -> None:

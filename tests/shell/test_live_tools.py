@@ -266,14 +266,15 @@ def test_reload_refuses_members_with_different_votes(cluster: Path) -> None:
     assert refused.code != 0 and "quorum.expected_votes" in refused.err
 
 
-def test_reload_warns_of_a_deleted_member_and_reports_the_refusal(cluster: Path) -> None:
+def test_reload_refuses_to_delete_a_member_and_reports_the_daemons_refusal(cluster: Path) -> None:
     files = {file: file.read_text() for file in cluster.glob("embedded/node*/**/corosync.conf")}
     for file, before in files.items():
         text = CorosyncEditor(before)
         text.remove_node("node2")
         file.write_text(str(text))
     try:
-        refused = run("corosync", "reload")
+        assert run("-F", "-y", "corosync", "reload").code == 11
+        refused = run("--accept-risk=deleted-member", "corosync", "reload")
     finally:
         for file, before in files.items():
             file.write_text(before)

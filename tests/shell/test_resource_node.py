@@ -304,6 +304,23 @@ def test_maintenance_level_sets_the_mode_and_runs_actions(hashell: Hashell) -> N
     assert "rc=7" in hashell("maintenance", "action", "a", "monitor").out
 
 
+@pytest.mark.parametrize(
+    ("words", "is_refused"),
+    [("a start", True), ("a stop", False), ("s promote ssh", True), ("a start --accept-risk double-start", False)],
+)
+def test_manual_action_does_not_run_a_resource_twice(
+    hashell: Hashell, cib_file: Path, words: str, is_refused: bool
+) -> None:
+    let_run(cib_file, a="node2", s="node1 node2")
+    result = hashell("-F", "maintenance", "action", *words.split())
+    assert (result.code == 11) is is_refused and ("rc=" in result.out) is not is_refused
+
+
+def test_cleanup_of_two_nodes_is_a_usage_error(hashell: Hashell) -> None:
+    result = hashell("resource", "cleanup", "a", "node1", "node2")
+    assert result.code != 0 and "'node2'" in result.err
+
+
 def test_trace_sets_trace_ra_and_untrace_removes_it(hashell: Hashell) -> None:
     assert hashell("resource", "trace", "a").code == 0
     shown = hashell("configure", "show", "a").out

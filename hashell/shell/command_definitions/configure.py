@@ -259,7 +259,7 @@ def _commands() -> tuple[Command, ...]:
                 example="load update web.crm",
                 crmsh=
                     "better: an empty file is an error. If the file omits a running resource, `replace` changes "
-                    "nothing; with -F it adds the file's objects, as crmsh always does"),
+                    "nothing, even with -F; crmsh adds the file's objects"),
         Command("save", "configure.working_copy:save", "write the configuration to a file",
                 (Argument("WORDS", "specs", optional=True, repeat=True), Argument("FILE", "files")),
                 "save [xml] [SPEC…] FILE\n\nThe file contains the passwords, so only you can read it.",

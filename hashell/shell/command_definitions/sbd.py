@@ -37,7 +37,7 @@ def sbd_level() -> Level:
             Argument("add|remove", "", ("add", "remove")), Argument("DEVICE", "files", repeat=True)),
                 "device add|remove DEVICE…\n\nSBD uses one to three disks; with three, two must be readable. A new "
                 "disk is checked on every node\nbefore anything is written. A disk in use is refused, and a disk "
-                "with data is overwritten only with\n-F.",
+                "with data is overwritten only with\n--accept-risk overwritten-disk.",
                 example="device add /dev/disk2", needs="disk",
                 crmsh="better: does not overwrite a disk that is in use or has data on it", changes_hosts=True),
         Command("purge", "cluster.sbd:purge", "remove SBD from all nodes", (

@@ -12,6 +12,7 @@ from hashell.client.sources import LiveSource, find_source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.secrets import redact_file
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
@@ -227,7 +228,8 @@ def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object
 
 
 def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
-    """Ask at a terminal, or warn a script, if corosync.conf lacks nodes that are members now."""
+    """Raise HashellError if corosync.conf lacks nodes that are members now, unless the user accepts that."""
+    from hashell.operations.harm import Harm, Risk
     from hashell.status.membership.queries import quorum
 
     try:
@@ -238,14 +240,12 @@ def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
     members = (node for node in query_membership(session, quorum(settings)).nodes if node.state == "member")
     if deleted := [node.name for node in members if not kept & {str(node.nodeid), node.name}]:
         message = f"corosync.conf lacks running nodes ({' '.join(deleted)}), and a node that a reload deletes is fenced"
-        session.tell(Warned(message=message, hint="restore the file, and use `cluster remove`"))
-        if session.is_typed:
-            session.confirm("Reload it anyway")
+        hint = "restore the file, and use `cluster remove`"
+        session.confirm_risks([Risk(Harm.DUPLICATE, message, hint, hazard=Hazard.DELETED_MEMBER)])
 
 
 def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.corosync.conf_updates import TIMING_JUDGED, check_files, restart_hint
-    from hashell.model.hazards import Hazard
     from hashell.shell.timing_warnings import confirm_conf_timing, warn_of_dlm_token
     from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
     from hashell.status.membership import queries
@@ -254,9 +254,12 @@ def reload(session: Session, words: list[str]) -> None:
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     ring = [] if session.options.force else list_members(session)
     check_files(session.tell, all_hosts(session.environ()), known, ring, is_reload=True)
-    _confirm_deleted_members(session, settings)
-    with suppress(OSError), session.accepting([Hazard.UNSAFE_TIMING] if TIMING_JUDGED in session.environ() else []):
-        confirm_conf_timing(session, read_text(settings.corosync_conf))
+    # A procedure has stopped the node that it deletes, but the membership may not show that yet.
+    judged = [Hazard.UNSAFE_TIMING, Hazard.DELETED_MEMBER] if TIMING_JUDGED in session.environ() else []
+    with session.accepting(judged):
+        _confirm_deleted_members(session, settings)
+        with suppress(OSError):
+            confirm_conf_timing(session, read_text(settings.corosync_conf))
     before = _read_loaded_config(session, settings)
     if refusal := query_membership(session, queries.reload(settings)):
         message = f"this node did not reload corosync.conf: {refusal.removeprefix('error: ')}"

@@ -41,18 +41,25 @@ def _target_nodes(session: Session, words: Arguments) -> list[str]:
     if words.has("--all"):  # guest and bundle nodes follow their hosts, unless they have a node entry
         inside = (NodeKind.GUEST, NodeKind.BUNDLE)
         return [name for name in known if cib.find_node(name) is not None or cib.node_kind(name) not in inside]
+    if name := find_local_node(session, known):
+        return [name]
+    raise failed(
+        "missing node name: this host is not a cluster node", f"nodes: {' '.join(known)}", reason="missing-argument"
+    )
+
+
+def find_local_node(session: Session, known: list[str]) -> str:
+    """Return which of the known nodes this host is, or ""."""
     here = session.options.node or os.uname().nodename
     for name in (here, here.split(".")[0]):
         if name in known:
-            return [name]
+            return name
     if not session.options.node:
         from hashell.client.host import read_local_node_name
 
         if (name := read_local_node_name()) in known:
-            return [name]
-    raise failed(
-        "missing node name: this host is not a cluster node", f"nodes: {' '.join(known)}", reason="missing-argument"
-    )
+            return name
+    return ""
 
 
 def show(session: Session, words: list[str]) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import subprocess
 from dataclasses import dataclass, field
-from types import SimpleNamespace
 from typing import cast
 from unittest.mock import Mock
 
@@ -17,9 +16,10 @@ from hashell.deploy.sbd.settings import Timeouts
 from hashell.deploy.sbd.setup import Setup
 from hashell.deploy.setup_plan import execute_plan
 from hashell.model.diagnostics import HashellError
+from hashell.model.hazards import Hazard
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.sbd import confirm_overwrite
-from hashell.shell.session import Session
+from hashell.shell.session import Options, Session
 from tests.deploy.sbd.test_settings import DUMP
 
 EMPTY = "number 8:10\nsize 8388608\nitself /dev/sdb \n"
@@ -50,15 +50,12 @@ def machines(*disks: str, missing: str = "") -> list[Host]:
     return [Machine(f"node{n}", NodeSettings(), disk=disk, missing=missing) for n, disk in enumerate(disks, 1)]
 
 
-def session(**options: bool) -> Session:
-    given = {"force": False, "yes": False, **options}
-    return cast(Session, SimpleNamespace(options=SimpleNamespace(**given), terminal=False))
-
-
-def look(*disks: str, **options: bool) -> tuple[Timeouts, tuple[str, ...]]:
-    found = confirm_overwrite(
-        session(**options), setup.inspect_disks(quietly, machines(*disks), ["/dev/sdb"], Setup("", Timeouts()))
-    )
+def look(*disks: str, accepted: tuple[Hazard, ...] = (), **options: bool) -> tuple[Timeouts, tuple[str, ...]]:
+    session = Session(Options(**options))
+    with session.accepting(accepted):
+        found = confirm_overwrite(
+            session, setup.inspect_disks(quietly, machines(*disks), ["/dev/sdb"], Setup("", Timeouts()))
+        )
     return found.timeouts, found.fresh
 
 
@@ -82,15 +79,15 @@ def test_an_empty_disk_is_initialised() -> None:
     ],
 )
 def test_unsuitable_disk_is_refused(disks: tuple[str, str], message: str) -> None:
-    """-y does not override this, because scripts always pass it."""
+    """-F and -y do not override this, because scripts pass them routinely."""
     with pytest.raises(HashellError, match=message):
-        look(*disks, yes=True)
+        look(*disks, yes=True, force=True)
 
 
-def test_force_overwrites_data_but_not_a_mounted_disk() -> None:
-    assert look(EMPTY + "holds ext4\n", force=True)[1] == ("/dev/sdb",)
+def test_accepted_risk_overwrites_data_but_not_a_mounted_disk() -> None:
+    assert look(EMPTY + "holds ext4\n", accepted=(Hazard.OVERWRITTEN_DISK,))[1] == ("/dev/sdb",)
     with pytest.raises(HashellError, match="in use"):
-        look(EMPTY.replace("/dev/sdb ", "/dev/sdb /srv"), force=True)
+        look(EMPTY.replace("/dev/sdb ", "/dev/sdb /srv"), accepted=(Hazard.OVERWRITTEN_DISK,))
 
 
 def test_a_disk_that_other_nodes_use_keeps_its_header() -> None:

@@ -75,7 +75,7 @@ def typed(host: Host, name: str) -> str:
 def test_a_disk_with_data_is_left_alone(hosts: list[Host]) -> None:
     hosts[1].run("mkswap", "/dev/disk3", check=True)
     before = hosts[1].run("sha256sum", "/dev/disk3").stdout
-    told = shell(hosts[1], "cluster", "init", "-y", "-i", "192.0.2.11", "-s", "/dev/disk3", code=1)
+    told = shell(hosts[1], "cluster", "init", "-y", "-i", "192.0.2.11", "-s", "/dev/disk3", code=11)
     assert "/dev/disk3 has data on it: swap" in told and told.count("error:") == 1
     assert hosts[1].run("sha256sum", "/dev/disk3").stdout == before and not runs(hosts[1])
     hosts[1].run("wipefs", "-a", "/dev/disk3", check=True)

@@ -157,7 +157,8 @@ def op(session: Session, words: list[str]) -> None:
 
     Usage: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order.
     """
-    from hashell.model.values.durations import milliseconds
+    from hashell.model.values.durations import interval_ms
+    from hashell.shell.commands.resource.control import parse_interval_argument
     from hashell.status.simulation.injections import parse_injection
 
     name, _, interval = words[0].partition(":")
@@ -174,7 +175,9 @@ def op(session: Session, words: list[str]) -> None:
         words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")]
     )
     configured = next((o.get("interval") for o in CibQuery(cib).operations(element) if o.get("name") == name), "0")
-    span = 0 if name == "probe" else milliseconds(interval or configured or "0") or 0
+    span = parse_interval_argument(interval) if interval else interval_ms(configured)
+    if name == "probe":
+        span = 0
     task = "monitor" if name == "probe" else name
     injection = parse_injection(f"{resource}_{task}_{span}@{target}={rc}")
     if injection is None:

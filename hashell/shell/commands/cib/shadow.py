@@ -158,7 +158,8 @@ def use(session: Session, words: list[str]) -> None:
             reason="uncommitted-changes",
         )
     names = [word for word in words if word != "withstatus"]
-    session.warn_of_ignored(names[1:])
+    if names[1:]:
+        raise usage_error("cib", "use [NAME|live] [withstatus]", f"unexpected '{names[1]}'")
     name = names[0] if names else "live"
     if name != "live":
         path = _require_shadow(session, name)

@@ -65,20 +65,11 @@ def _apply_setup(session: Session, hosts: Sequence[Host], wanted: Setup, *, cras
 
 
 def confirm_overwrite(session: Session, wanted: Setup) -> Setup:
-    """Ask before overwriting SBD disks that contain data, and return the SBD setup unchanged.
-
-    Raises HashellError unless the user confirms. The option -F counts as confirmation. The option -y does not, because
-    scripts pass -y routinely.
-    """
-    for path, content in wanted.erased.items():
-        question = f"{path} has data on it ({content}): overwrite it"
-        asked = session.terminal and not session.options.yes
-        if not (session.options.force or (asked and session.ask(question))):
-            raise failed(
-                f"cannot initialize the SBD disk, because {path} has data on it: {content}",
-                "name another disk; `hashell -F …` overwrites the data",
-                reason="sbd-disk-in-use",
-            )
+    """Return the SBD setup unchanged. Raises HashellError if it overwrites data, unless the user accepts that."""
+    messages = [f"{path} has data on it: {content}; sbd would overwrite it" for path, content in wanted.erased.items()]
+    session.confirm_risks(
+        Risk(Harm.DATA_LOSS, message, "name another disk", hazard=Hazard.OVERWRITTEN_DISK) for message in messages
+    )
     return wanted
 
 

@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.authoring.declarative_config.secret_masking import restore_secrets
 from hashell.authoring.declarative_config.state_keeping import describe_kept, keep_state
 from hashell.authoring.input_files import read_source, read_source_bytes
-from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
+from hashell.client.diagnostics import Note, UnreadableFile, failed
 from hashell.grammar.checks.exact_values import rewrite_values
 from hashell.grammar.edit import objects
 from hashell.grammar.edit.legacy_syntax import convert_legacy
@@ -23,7 +23,7 @@ from hashell.grammar.syntax_tree import CHILD_REF, PROPERTY_LIKE, Statement, det
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse_document
-from hashell.operations.deletions import WouldInterrupt, refuse_deleting_running, refuse_empty_input
+from hashell.operations.deletions import refuse_deleting_running, refuse_empty_input
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.script_files import refuse_script
 from hashell.shell.session import Session
@@ -120,26 +120,12 @@ def _confirm_and_apply(session: Session, statements: list[Statement], method: st
 def apply_loaded(session: Session, statements: list[Statement], method: str, *, in_order: bool = False) -> None:
     """Apply loaded configuration statements to the working copy with the method update, replace or push.
 
-    A failure leaves the working copy unchanged. With -F, a `replace` that would delete running resources falls back to
-    `update`, as in crmsh. `in_order` means that the statements are in the order of the CIB's elements, and have not
-    been sorted for display.
+    A failure leaves the working copy unchanged. `in_order` means that the statements are in the order of the CIB's
+    elements, and have not been sorted for display.
     """
     if method != "update":
         refuse_empty_input(statements)
-    try:
-        _apply(session, statements, method, in_order=in_order)
-    except WouldInterrupt as refusal:
-        if method != "replace" or not session.options.force:
-            raise
-        fault = refusal.diagnostics[0]
-        session.tell(
-            Warned(
-                message=f"{fault.text()}; loading with update instead of replace: nothing is deleted, and the file's "
-                "objects are added",
-                hint=fault.remedy(),
-            )
-        )
-        _apply(session, statements, "update", in_order=in_order)
+    _apply(session, statements, method, in_order=in_order)
 
 
 def _apply(session: Session, statements: list[Statement], method: str, *, in_order: bool) -> None:

@@ -13,6 +13,7 @@ from hashell.grammar.syntax_tree import RESOURCES
 from hashell.model.cib.hidden_parts import Hidden, level_of_value, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import redact_value
+from hashell.model.values.durations import interval_ms
 from hashell.operations.actions import Action, require_known
 from hashell.operations.goals import Goal, State
 from hashell.shell.commands.actions import apply_edit, run_actions
@@ -48,7 +49,8 @@ def active_nodes(session: Session, name: str) -> list[str]:
 def trace(session: Session, words: list[str]) -> None:
     folders = [word for word in words[1:] if "/" in word]
     others = [word for word in words[1:] if word not in folders]
-    session.warn_of_ignored([*folders[1:], *others[2:]])
+    if surplus := [*folders[1:], *others[2:]]:
+        raise usage_error("resource", "trace RESOURCE [OPERATION] [INTERVAL] [FOLDER]", f"unexpected '{surplus[0]}'")
     folder = "".join(folders[:1])
     operation, interval = (*others, "", "")[:2]
     if interval and operation[:1].isdigit():  # crmsh takes them in any order
@@ -73,7 +75,8 @@ def _clean(session: Session, verb: str, words: list[str]) -> tuple[str, str]:
     names = [word for word in words if word != "force"]
     if not session.is_file:  # a CIB file reports unsupported operations itself
         require_known(session.cib(), names)
-    session.warn_of_ignored(names[2:])
+    if names[2:]:
+        raise usage_error("resource", f"{verb} [RESOURCE] [NODE] [force]", f"unexpected '{names[2]}'")
     resource, node = (*names, "", "")[:2]
     run_actions(session, Action(verb, resource, node))
     return resource or "all resources", node
@@ -155,7 +158,6 @@ def operations(session: Session, words: list[str]) -> None:
 
 def failcount(session: Session, words: list[str]) -> None:
     """Show, delete or set a resource's fail count on a node."""
-    from hashell.model.values.durations import milliseconds
     from hashell.status.history.operation_formatting import failcount_of, failcounts
 
     name, verb, node = words[0], words[1], words[2]
@@ -177,7 +179,7 @@ def failcount(session: Session, words: list[str]) -> None:
         configured = next(
             (op.get("interval") for op in cib.query.operations(element) if op.get("name") == operation), None
         )
-        interval = milliseconds(words[5] if len(words) > 5 else configured or "0") or 0
+        interval = parse_interval_argument(words[5]) if len(words) > 5 else interval_ms(configured)
         counted = f"fail-count-{name}#{operation}_{interval}"
         if words[3:] != ["0"]:
             session.run(session.cluster().set_attribute(node, counted, words[3]))
@@ -188,9 +190,17 @@ def failcount(session: Session, words: list[str]) -> None:
         raise usage_error("resource", usage, f"invalid arguments '{' '.join(words[1:])}'")
 
 
+def parse_interval_argument(word: str) -> int:
+    """Return the milliseconds that an operation's interval in a command means. Raises HashellError."""
+    from hashell.model.values.misreadings import exact_milliseconds
+
+    if (interval := exact_milliseconds(word)) is None:
+        raise failed(f"'{word}' is not an interval", "expected a duration such as 10s", reason="invalid-value")
+    return interval
+
+
 def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: list[str]) -> None:
     """Clear all failures of a resource on a node, or only the counts selected by `[OPERATION [INTERVAL]]`."""
-    from hashell.model.values.durations import milliseconds
     from hashell.status.history.operation_formatting import failcounts
 
     if words and (words[0].isdigit() or words[0] == "INFINITY"):
@@ -198,9 +208,7 @@ def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: l
     if not words:
         session.run(session.cluster().cleanup(name, node))
         return
-    wanted = milliseconds(words[1]) if words[1:] else None
-    if words[1:] and wanted is None:
-        raise failed(f"'{words[1]}' is not an interval", "expected a duration such as 10s", reason="invalid-value")
+    wanted = parse_interval_argument(words[1]) if words[1:] else None
     for member in [each.get("id", "") for each in cib.resource(name).iter("primitive")]:
         for counted in failcounts(cib.root, member, node):
             operation, _, interval = counted.partition("#")[2].rpartition("_")

@@ -198,7 +198,7 @@ def _check_duplicates(before: Cib | None, after: Cib) -> Iterator[UnsafeSetting]
     for claim, names in found.items():
         if len(names) > len(known.get(claim, ())):
             message = f"{' and '.join(names)} have {claim}, so several nodes could use it at once"
-            hint = "give each resource its own, or keep them on one node with a group or a mandatory colocation"
+            hint = f"give each its own with `configure edit {names[-1]}`, or keep them together in a group"
             yield UnsafeSetting(hazard=Hazard.DUPLICATE_RESOURCE, message=message, hint=hint)
 
 

@@ -30,6 +30,9 @@ after a backslash is an error, and so is an address that cannot exist.
 [keep a later stop, standby, maintenance or ban](../operate/shell.md#what-a-file-leaves-alone)**,
 unless the file or shadow CIB states it. crmsh ends them.
 
+**A change with a [risk](../operate/shell.md#risks) is refused**, even with `-F`, unless `--accept-risk` names it. crmsh
+commits it, such as a cloned guest, two resources with one address, or a file system without fencing.
+
 ## Forms that crmsh's manual omits
 
 | Form | Effect |
@@ -39,7 +42,6 @@ unless the file or shadow CIB states it. crmsh ends them.
 `unmanage` and `maintenance` |
 | `status --as-xml`, `--node`, `--resource`, `--include`, `--exclude` | As in `crm_mon` |
 | Extra words after `status`, `verify`, `ra info` and `graph` | Ignored with a warning. `status node1` shows all nodes |
-| `node standby --all node1` | crmsh refuses it. hashell warns, and asks at a terminal, before it acts on all nodes |
 | `core.dot`, `core.dotty`, `core.ptest`, `core.ignore_missing_metadata` | These options are ignored with a warning |
 
 crmsh also accepts the following forms. hashell refuses them, because the result would differ from what was typed.
@@ -53,6 +55,8 @@ mistyped node bans the current one |
 | `resource restart`, `configure delete` or `default-timeouts` without a name | Reports success |
 | `sbd purge WORD` | Removes SBD, even if the word is a mistyped `crashdump` |
 | Extra words after `cluster geo_init` and the other geo commands | Drops them, such as a second ticket without quotes |
+| Extra words after `resource cleanup`, `refresh` and `trace`, `maintenance action` and `cib use` | Drops some of \
+them, such as a second node |
 | An unknown global option | Drops it, even a mistyped `--cib=NAME` |
 | `core.no_ssh`, `path.*` and other options that hashell lacks | Follows them; hashell cannot |
 | `history transition WORD` | Shows the latest transition |

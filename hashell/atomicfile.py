@@ -82,18 +82,24 @@ def _overwrite(path: Path, data: bytes) -> None:
         os.fsync(file.fileno())
 
 
-def make_files_private(directory: Path, *patterns: str) -> None:
+def make_files_private(directory: Path, *patterns: str, reader: int = -1) -> None:
     """Give mode 0600 to the matching files of a directory that others can read, as far as the caller is permitted to.
 
-    Symbolic links are not followed, because the directory may belong to another user.
+    The user with the id `reader` must still be able to read them, and so becomes their owner. No link is followed or
+    given away, because the directory may belong to that user.
     """
     for path in (each for pattern in patterns for each in directory.glob(pattern)):
         with contextlib.suppress(OSError):
             handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
             try:
-                mode = os.fstat(handle).st_mode
-                if stat.S_ISREG(mode) and mode & (stat.S_IRWXG | stat.S_IRWXO):
-                    os.fchmod(handle, mode & (stat.S_IRUSR | stat.S_IWUSR))
+                found = os.fstat(handle)
+                if not stat.S_ISREG(found.st_mode) or not found.st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+                    continue
+                if reader not in (-1, found.st_uid):
+                    if found.st_nlink > 1:
+                        continue
+                    os.fchown(handle, reader, -1)
+                os.fchmod(handle, found.st_mode & (stat.S_IRUSR | stat.S_IWUSR))
             finally:
                 os.close(handle)
 

@@ -52,7 +52,8 @@ def make_node_directories(settings: NodeSettings) -> None:
     ):
         _make_usable(path, mode, owner if shared else (-1, -1))
     # An administrator or Pacemaker's crm_shadow may have left copies of the CIB that the cluster's group can read.
-    make_files_private(settings.cib_dir, "cib.xml*", "cib*.raw", "cib.auto.*", "shadow.*")
+    make_files_private(settings.cib_dir, "cib.xml*", "cib*.raw", "cib.auto.*", reader=owner[0])
+    make_files_private(settings.cib_dir, "shadow.*")
 
 
 def make_remote_directories(settings: NodeSettings) -> None:

@@ -436,7 +436,10 @@ def _check_votes(contact: Host, text: CorosyncText, *, may_force: bool = True) -
     node left in the file by an earlier, interrupted join.
     """
     said = contact.run(_VOTES).stdout.decode(errors="replace")
-    votes = _parse_ring_status(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
+    ring = _parse_ring_status(said)
+    if set(ring.get("names", {}).values()) == set(text.names()):
+        return  # The node list stays the same, and so do expected votes that `cluster unblock` has lowered.
+    votes = ring.get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
     expected, total = votes.get("expected", 0), votes.get("total", 0)
     if not expected or text.get("quorum.device.model"):  # the device's votes may change too
         return

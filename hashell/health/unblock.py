@@ -18,6 +18,7 @@ from hashell.client.diagnostics import NeedsLiveCluster, failed
 from hashell.client.fencing.devices import fencing_of_nodes
 from hashell.client.fencing.unusable_devices import explain_unusable_devices
 from hashell.client.sources import LiveSource
+from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.survivor_record import Mode
@@ -44,6 +45,8 @@ _QUORUM_DELAY = 15.0
 _VOTE_SECONDS = 10.0
 #: A missing node can be one term ahead of the voter.
 _LEAD = 2
+#: A missing majority may have raised its term any number of times, by two for each node that left it.
+_MINORITY_LEAD = 1000
 _CONFIRM = "make sure that {} is powered off, then run `cluster unblock --confirm-down`"
 
 
@@ -166,6 +169,8 @@ async def unblock(
         if plan.votes:
             await _lower_expected_votes(plan.source.settings, plan.votes)
     await _wait_until(cluster, lambda board: board.have_quorum, "quorum", report)
+    if plan.votes:
+        await _outrank_missing_nodes(cluster)
     # A DC that gains quorum stays idle for a few seconds, which a caller would mistake for having finished.
     planned = await _count_actions(cluster)
     with suppress(TimeoutError):
@@ -189,6 +194,16 @@ async def _lower_expected_votes(settings: NodeSettings, votes: int) -> None:
         "bring the device or more nodes back, or see `help Quorum`",
         reason="no-quorum",
     )
+
+
+async def _outrank_missing_nodes(cluster: Cluster) -> None:
+    """Raise a minority's term, so that no returning node's CIB undoes its changes and its records about data.
+
+    This needs quorum, or a failed override would outrank a running majority. A reinstalled node's empty CIB must lose.
+    """
+    cib = await cluster.cib()
+    if cib.find("configuration/resources/*") is not None:
+        await cluster.set_term(CibVersion.of(cib).admin_epoch + _MINORITY_LEAD)
 
 
 async def _count_actions(cluster: Cluster) -> int:

@@ -22,9 +22,11 @@ class Contact(Host):
 
     expected: int = 0
     total: int = 0
+    listed: int = 0
 
     def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
-        votes = {"votes": {"expected": self.expected, "total": self.total}}
+        names = {n: f"node{n}" for n in range(1, (self.listed or self.expected) + 1)}
+        votes = {"names": names, "votes": {"expected": self.expected, "total": self.total}}
         return subprocess.CompletedProcess(command, 0, json.dumps(votes).encode(), b"")
 
 
@@ -45,6 +47,13 @@ def test_a_join_does_not_cost_the_others_their_quorum(expected: int, total: int,
         return
     with pytest.raises(HashellError, match=refused):
         cluster_join._check_votes(contact, text)
+
+
+def test_a_listed_node_may_rejoin_an_unblocked_minority() -> None:
+    text = CorosyncText(generate_corosync_conf("office", {f"node{n}": f"192.0.2.{n}" for n in (1, 2, 3)}))
+    cluster_join._check_votes(Contact("node1", NodeSettings(), expected=1, total=1, listed=3), text)
+    with pytest.raises(HashellError):
+        cluster_join._check_votes(Contact("node1", NodeSettings(), expected=1, total=1, listed=2), text)
 
 
 @pytest.mark.parametrize(("views", "seconds", "has_joined"), [([[1], [], [1, 3]], 60, True), ([[1]], -1, False)])

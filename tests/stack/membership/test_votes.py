@@ -209,6 +209,19 @@ def test_a_wait_that_a_reload_has_ended_does_not_keep_a_minority_quorate() -> No
     assert not v.quorate(1)
 
 
+@pytest.mark.parametrize(("listed", "expected"), [(4, 2), (6, 6)])
+def test_only_a_longer_node_list_raises_expected_votes_that_were_lowered(listed: int, expected: int) -> None:
+    v = Votes(5, start=(1, 2))
+    v.net.do(1, lambda x: x.call(partial(v.net.node(1).votes.set_expected, 2)))
+    v.net.run(0.3)
+    for n in (1, 2):
+        votes = v.net.node(n).votes
+        reload = partial(votes.reload, replace(votes.config, expected=listed, node_count=listed))
+        v.net.do(n, lambda x, reload=reload: x.call(reload))
+    v.net.run(0.3)
+    assert votes.highest_expected() == expected and v.quorate(1) == (expected == 2)
+
+
 def test_device_removed_by_a_reload_loses_its_vote_and_is_refused() -> None:
     v = Votes(2, expected=3, device=DeviceConfig(votes=1))
     node = v.net.node(1)

@@ -432,6 +432,9 @@ class VoteQuorum:
             self.device_unregister(self.device_name)
         self._is_cib_trusted |= not self._waits_for_peer()  # a running node must not wait for one that is being added
         votes, expected = config.votes != self.us.votes, config.expected != self.config.expected
+        # Unlike in Corosync, removing a node never raises expected votes that were lowered, which would cost quorum.
+        is_shrinking = config.expected < self.config.expected
+        wanted = min(config.expected, self.highest_expected()) if is_shrinking else config.expected
         self.config = config
         self.two_node = config.two_node and not config.auto_tie_breaker
         self.wfa_status &= config.waits_for_all  # A stale wait would freeze the verdict once the option is set again.
@@ -440,7 +443,7 @@ class VoteQuorum:
         if votes:
             self.send(m.Reconfigure(self.us.nodeid, config.votes, Param.NODE_VOTES).encode())
         if expected:
-            self.send(m.Reconfigure(self.us.nodeid, config.expected, Param.EXPECTED_VOTES).encode())
+            self.send(m.Reconfigure(self.us.nodeid, wanted, Param.EXPECTED_VOTES).encode())
         self._publish()
 
     # ----------------------------------------------------------------- device

@@ -92,6 +92,8 @@ def test_ban_lasts_for_its_lifetime(run: Run, lifetime: str, hours: int) -> None
         ("crm_shadow -b -c ../escape", 64),
         ("crm_ticket -t a --grant --info", 64),
         ("crm_failcount -G -r ip -N nowhere", 105),
+        ("crm_failcount -G -r ip -n monitor -I 1month", 64),
+        ("crm_mon --daemonize --output-to status.txt --interval 1month", 64),
         ("crm_node --remove beta", 64),
         ("pacemaker-fenced", 64),
         ("pacemakerd", 64),

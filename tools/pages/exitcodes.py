@@ -16,7 +16,8 @@ EXIT_CODES: Mapping[int, str] = {
     ExitCode.NOT_CONFIGURED: "No cluster is configured.",
     ExitCode.NOT_RUNNING: "The cluster or node is not running.",
     ExitCode.DRIFT: "`apply --check` found differences.",
-    ExitCode.REFUSED: "`apply` refused a plan that `--allow` or `--expect` does not cover.",
+    ExitCode.REFUSED: "Refused for a risk, or for a plan that `--allow` or `--expect` does not cover. "
+    "Nothing was changed.",
     ExitCode.USAGE: "Invalid arguments or options.",
     ExitCode.DATAERR: "Invalid data in a file.",
     ExitCode.NOINPUT: "An input file is missing or unreadable.",

@@ -59,7 +59,7 @@ def test_what_is_required_is_required_whatever_its_default(content: str, shown: 
 def test_the_catalogue_asks_for_what_is_required(hashell: Hashell) -> None:
     refused = hashell("configure", "primitive", "x", "Xen")
     assert refused.code != 0 and 'required parameter "xmfile"' in refused.err
-    assert hashell("configure", "primitive", "x", "Xen", "params", "xmfile=/x").code == 0
+    assert hashell("--accept-risk=unfenced-data", "configure", "primitive", "x", "Xen", "params", "xmfile=/x").code == 0
 
 
 @pytest.mark.parametrize(

@@ -59,7 +59,8 @@ def test_global_options_combine_and_end_at_the_command() -> None:
 
 
 def test_the_format_in_a_script_line_applies_to_that_line_only(hashell: Hashell) -> None:
-    result = hashell(stdin="node show --output-as json node1\nnode show nosuch --output-as=json\nnode show node2\n")
+    script = "node show --output-as json node1\nnode show nosuch --output-as=json\nnode show node2\n"
+    result = hashell("--keep-going", stdin=script)
     document, end = json.JSONDecoder().raw_decode(result.out)
     assert document["command"] == "node show" and result.out[end:].strip().startswith("node2")
     assert json.loads(result.err)["severity"] == "error"

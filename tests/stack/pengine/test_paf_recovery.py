@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.replica_list import DC_VERSION
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import schedule
-from tests.operations.test_commit import FENCING, Site
+from tests.operations.test_commit import FENCING, OVERRIDE, Site
 from tests.shell.runningcib import let_run
 
 RECIPE = Path(__file__).parents[3] / "examples/postgresql-paf.crm"
@@ -40,7 +40,7 @@ def build(hashell, cib_file):
         site = Site(hashell, cib_file)
         site.run("-F", "configure", "load", "update", str(source))
         for node, score in (("node1", "1001"), ("node2", "1000"), ("node3", "990")):
-            site.run("node", "attribute", node, "set", "master-db-server", score)
+            site.run(OVERRIDE, "node", "attribute", node, "set", "master-db-server", score)  # in the agent's place
         places = {"db-server": "node1 node2 node3", "db-ip": "node1"} | (
             {"disk": "node1"} if "disk" in additions else {}
         )

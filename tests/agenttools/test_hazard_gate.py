@@ -59,6 +59,15 @@ def test_a_hazard_is_refused_unless_it_is_forced(run: Run, path: Path, call: str
     assert run(f"{call} --force")[0] == 0 and 'epoch="1"' not in path.read_text()
 
 
+@pytest.mark.parametrize("value", ["******", "db://web:******@db1"])
+@pytest.mark.parametrize("place", ["", "-N n1", "-t rsc_defaults", "--force"])
+def test_crm_attribute_refuses_a_masked_password(run: Run, path: Path, place: str, value: str) -> None:
+    code, _, error = run(f"crm_attribute {place} -n db_password -v '{value}'")
+    assert code != 0 and "db_password" in error and path.read_text() == CIB
+    assert run(f"crm_attribute {place} -n db_password -v '{value.replace('******', 'Hush')}'")[0] == 0
+    assert "Hush" in path.read_text()
+
+
 @pytest.mark.parametrize("variable", ["OCF_RESOURCE_INSTANCE", "DRBD_RESOURCE"])
 @pytest.mark.parametrize("call", [call for call, hazard in HAZARDS if hazard == "outdated-replica"])
 def test_agents_and_handlers_are_never_refused(run: Run, path: Path, monkeypatch, call: str, variable: str) -> None:
@@ -76,7 +85,9 @@ def test_agents_and_handlers_are_never_refused(run: Run, path: Path, monkeypatch
 )
 def test_a_call_of_an_agent_does_not_load_the_checks(monkeypatch, call: list[str]) -> None:
     monkeypatch.setenv("OCF_RESOURCE_INSTANCE", "db")
-    script = "import sys; from hashell.agenttools.__main__ import main; assert not main(sys.argv[1:]); print(*sys.modules)"
+    script = (
+        "import sys; from hashell.agenttools.__main__ import main; assert not main(sys.argv[1:]); print(*sys.modules)"
+    )
     modules = subprocess.run([sys.executable, "-c", script, *call], capture_output=True, text=True, check=True).stdout
     assert "hashell.operations" not in modules and "hashell.authoring" not in modules
 

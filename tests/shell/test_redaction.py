@@ -11,10 +11,14 @@ from unittest.mock import Mock
 
 import pytest
 
+from hashell.client.host import Host
 from hashell.grammar.selectors import changed_statements
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus
+from hashell.settings import NodeSettings
 from hashell.shell.agent_calls import AgentJob, run_local_job
+from hashell.shell.commands import corosync
+from hashell.shell.commands.cluster import all_nodes
 from hashell.shell.commands.configure.external_editor import edit
 from hashell.shell.session import Options, Session
 from tests.grammar.constraint_text.constraints import configured
@@ -235,3 +239,27 @@ def test_an_export_over_a_readable_file_is_private(hashell: Hashell, command: st
     Path("old").chmod(0o644)
     assert hashell(*command.split()).code == 0
     assert "HushMeta" in Path("old").read_text() and Path("old").stat().st_mode & 0o777 == 0o600
+
+
+CONF = "totem {{\n\tcluster_name: {0}\n\tkey: Hush{0}\n}}\n"
+
+
+def test_corosync_show_masks_the_key(hashell: Hashell, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
+    settings.corosync_conf.write_text(CONF.format("office"))
+    monkeypatch.delenv("CIB_file")
+    monkeypatch.setattr(corosync, "_settings", lambda session: settings)
+    assert hashell("corosync", "show").out == CONF.format("office").replace("Hushoffice", "******")
+
+
+@pytest.mark.parametrize("template", [CONF, "user=web\npassword=Hush{0}\n", "url=db://web:Hush{0}@db1\n"])
+def test_cluster_diff_shows_that_passwords_differ_but_masks_them(
+    hashell: Hashell, template: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts = [Host(name, NodeSettings()) for name in ("node1", "node2")]
+    monkeypatch.delenv("CIB_file")
+    monkeypatch.setattr(all_nodes, "chosen_hosts", lambda environ, names: hosts)
+    monkeypatch.setattr(Host, "read", lambda host, path, limit: template.format(host.name).encode())
+    result = hashell("cluster", "diff", "app.conf")
+    assert [line[0] for line in result.out.splitlines() if "******" in line] == ["-", "+"]
+    assert "Hush" not in result.out + result.err

@@ -23,6 +23,8 @@ _SERVED = frozenset({
 })  # fmt: skip
 #: The types that several nodes can mount from one disk, because they take cluster-wide locks or cannot be written.
 _SHAREABLE = frozenset({"cramfs", "cvfs", "erofs", "gfs", "gfs2", "gpfs", "iso9660", "ocfs2", "squashfs"})
+#: The promotable agents that hold no data.
+_DEMONSTRATIONS = (("ocf", "pacemaker", "Stateful"), ("ocf", "heartbeat", "Stateful"))
 _GUESTS = ("lxc", "ManageVE", "VirtualDomain", "vmware", "Xen")
 _EXCLUSIVE_STORAGE = (
     "gcp-pd-move", "ICP", "LinuxSCSI", "ManageRAID", "openstack-cinder-volume", "scsi2reservation", "ServeRAID", "sfex",
@@ -43,7 +45,7 @@ _SUBJECTS = {
 
 def list_data_resources(query: CibQuery) -> list[_Element]:
     """Return the primitives with shared or replicated data, which two nodes must not write independently."""
-    replicated = set(list_replicated(query))
+    replicated = {each for each in list_replicated(query) if query.agent(each) not in _DEMONSTRATIONS}
     return [each for each in query.primitives() if each in replicated or _has_own_data(query, each)]
 
 

@@ -67,7 +67,7 @@ def test_order_and_comments_are_no_drift_but_member_order_is(site: api.Cluster) 
 )
 def test_an_applied_statement_causes_no_drift_and_can_be_pruned(site: api.Cluster, text: str) -> None:
     before = site.configuration()
-    assert site.apply(WEB + text, accept_risks=["unfenced-data"]).changed
+    assert site.apply(WEB + text).changed
     assert not site.plan(WEB + text, prune=True).changed
     assert site.apply(WEB, prune=True).changed and site.configuration() == before
 

@@ -186,6 +186,17 @@ def test_option_is_a_hazard_only_together_with_data(option: str, hazard: str) ->
     assert list_hazards(f"{both}\nprimitive other Xen", both) == [hazard]
 
 
+@pytest.mark.parametrize(
+    ("agent", "has_data"),
+    [("pacemaker:Stateful", False), ("heartbeat:Stateful", False), ("site:Stateful", True), ("site:ledger", True)],
+)
+def test_every_promotable_agent_but_stateful_counts_as_data(agent: str, has_data: bool) -> None:
+    clone = f"primitive r ocf:{agent} op stop on-fail=ignore\nclone c r meta promotable=true"
+    options = "stonith-enabled=false no-quorum-policy=ignore startup-fencing=false enable-startup-probes=false"
+    hazards = ["unfenced-data", "ignored-quorum", "no-startup-fencing", "no-probes", "ignored-stop-failure"]
+    assert list_hazards(f"{clone}\nproperty {options}") == hazards * has_data
+
+
 def test_watchdog_cannot_fence_a_node_that_ignores_quorum() -> None:
     before = "property stonith-watchdog-timeout=10s"
     after = f"{before} no-quorum-policy=ignore"
@@ -288,7 +299,7 @@ def test_only_a_further_duplicate_is_new() -> None:
         (f"{DISK}\nop_defaults on-fail=ignore", True),
         (f"{DISK} op stop on-fail=block\nop_defaults on-fail=ignore", False),
         (f"{DISK} op monitor interval=10s on-fail=ignore", False),
-        ("primitive r ocf:pacemaker:Stateful op demote on-fail=ignore\nclone c r meta promotable=true", True),
+        ("primitive r ocf:site:ledger op demote on-fail=ignore\nclone c r meta promotable=true", True),
         ("primitive r nginx op stop on-fail=ignore", False),
     ],
 )

@@ -54,8 +54,7 @@ def difference(case: dict[str, str], work: Path, run: Run) -> str:
     """Return what differs from the recording: '', 'rc', 'cib', 'show', 'silent' or 'traceback'."""
     code, errors = 0, ""
     for line in case["cmd"].splitlines():
-        # The recorded CIBs have no fencing, so hashell would refuse their file systems and promotable clones.
-        code, _, said = run(line.replace("crm", "crm --accept-risk=unfenced-data", 1))
+        code, _, said = run(line)
         errors += said
     if code == 70 or "Traceback" in errors:
         return "traceback"

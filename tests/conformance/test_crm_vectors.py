@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 import shlex
 import tomllib
 from pathlib import Path
@@ -38,9 +39,9 @@ def test_result_matches_crmsh_or_a_known_deviation(
     monkeypatch.chdir(tmp_path)
     found = crm_vectors.difference(case, tmp_path, lambda line: run(line, monkeypatch, capsys))
     assert found == DEVIATIONS.get(name, {}).get("differs", "")
-    if "--keep-going" in DEVIATIONS.get(name, {}).get("reason", ""):
+    if option := re.search(r"--keep-going|--accept-risk=[a-z-]+", DEVIATIONS.get(name, {}).get("reason", "")):
         crm_vectors.prepare(case, tmp_path)
-        case = {**case, "cmd": case["cmd"].replace("crm", "crm --keep-going", 1)}
+        case = {**case, "cmd": case["cmd"].replace("crm", f"crm {option[0]}", 1)}
         assert not crm_vectors.difference(case, tmp_path, lambda line: run(line, monkeypatch, capsys))
 
 

@@ -19,7 +19,7 @@ location only-here shop rule -inf: #cluster-name ne embedded
 location web-home web 1000: node3
 """
 DATABASE = """
-primitive db ocf:pacemaker:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
+primitive db ocf:test:Database op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
 clone dbs db meta promotable=true
 """
 
@@ -28,7 +28,16 @@ clone dbs db meta promotable=true
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     """Provide a cluster that the tests damage further and further, so they must run in their order."""
     with served_cluster(tmp_path_factory.mktemp("site"), 3, CONFIGURATION) as running:
+        install_database(running)
         yield running
+
+
+def install_database(site: Site) -> None:
+    """Install `ocf:test:Database`. It runs `Stateful`, but counts as data like any other promotable agent."""
+    agent = site.cluster.base / "resource.d/test/Database"
+    agent.parent.mkdir(exist_ok=True)
+    agent.write_text('#!/bin/sh\nexec "$OCF_ROOT/resource.d/pacemaker/Stateful" "$@"\n')
+    agent.chmod(0o755)
 
 
 def run_script(site: Site, script: str) -> subprocess.CompletedProcess[str]:

@@ -11,15 +11,17 @@ import pytest
 
 from hashell.shell.commands.cluster import setup
 from tests.grammar.constraint_text.constraints import configured
-from tests.operations.test_acceptance_live import assert_request_is_refused, assert_script_is_refused, run_script
+from tests.operations.test_acceptance_live import (
+    DATABASE,
+    assert_request_is_refused,
+    assert_script_is_refused,
+    install_database,
+    run_script,
+)
 from tests.server.harness import HASHELL, Site, served_cluster
 from tests.support.patience import wait_until
 
-CONFIGURATION = """
-primitive web ocf:pacemaker:Dummy
-primitive db ocf:pacemaker:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
-clone dbs db meta promotable=true
-"""
+CONFIGURATION = "primitive web ocf:pacemaker:Dummy"
 DEVICE = "primitive one stonith:fence_embedded meta target-role=Stopped params plug=node1"
 GUEST = "primitive vm ocf:test:VirtualDomain meta target-role=Stopped\nclone vms vm"
 TWINS = "\n".join(f"primitive {name} ocf:test:VirtualDomain params config=/vm.xml" for name in ("vm", "copy"))
@@ -37,6 +39,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         agent.parent.mkdir()
         agent.write_text(AGENT)
         agent.chmod(0o755)
+        install_database(running)
+        running.load(DATABASE)
         yield running
 
 

@@ -28,7 +28,7 @@ clone ic idle
 
 @pytest.fixture
 def busy(hashell: Hashell, cib_file: Path) -> Hashell:
-    assert hashell("--accept-risk=unfenced-data", "configure", stdin=SETUP).code == 0
+    assert hashell("configure", stdin=SETUP).code == 0
     everywhere = "node1 node2 node3"
     let_run(cib_file, d=everywhere, s=everywhere, m=everywhere, n="node1", u="node2", idle="")
     return hashell

@@ -74,7 +74,7 @@ def _use(live: Hashell, tmp_path: Path) -> None:
         "primitive s ocf:pacemaker:Stateful\nclone c s meta promotable=true\n"
     )
     assert live("-w", "cluster", "wait_for_startup", "60").code == 0
-    loaded = live("-w", "--accept-risk=unfenced-data", "configure", "load", "update", str(script))
+    loaded = live("-w", "configure", "load", "update", str(script))
     assert loaded.code == 0 and "settled" in loaded.out, loaded.err
     assert " on node1\n" in live("status").out
     board = json.loads(live("status", "json").out)

@@ -82,10 +82,7 @@ def test_a_stalled_transition_has_not_settled() -> None:
 
 def test_clones_are_checked_by_their_own_and_their_members_names() -> None:
     monitors = "op monitor interval=10s op monitor interval=9s role=Promoted"
-    succeed(
-        "--accept-risk=unfenced-data,ignored-quorum configure",
-        f"primitive s ocf:pacemaker:Stateful {monitors}\nclone db s meta promotable=true\ncommit\n",
-    )
+    succeed("configure", f"primitive s ocf:pacemaker:Stateful {monitors}\nclone db s meta promotable=true\ncommit\n")
     for line in ("demote db", "promote s", "stop s", "start db", "stop db"):
         succeed(f"resource {line}")
     succeed("configure location nowhere db rule -inf: defined #uname")

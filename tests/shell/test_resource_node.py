@@ -23,7 +23,7 @@ SETUP = "primitive a ocf:pacemaker:Dummy\nprimitive s ocf:pacemaker:Stateful\ncl
 
 @pytest.fixture(autouse=True)
 def objects(hashell: Hashell) -> None:
-    assert hashell("--accept-risk=unfenced-data", "configure", stdin=SETUP).code == 0
+    assert hashell("configure", stdin=SETUP).code == 0
 
 
 @pytest.mark.parametrize(
@@ -341,7 +341,6 @@ def test_validate_all_reports_the_agents_verdict(hashell: Hashell, tmp_path: Pat
 
 def test_untrace_restores_the_original_configuration(hashell: Hashell, cib_file: Path) -> None:
     hashell(
-        "--accept-risk=unfenced-data",
         "configure",
         stdin="primitive t Dummy op monitor interval=10s timeout=20s\nprimitive u ocf:pacemaker:Stateful\nclone k u\n",
     )

@@ -74,7 +74,7 @@ def prepare(folder: Path, cib: Path) -> None:
     (folder / "web.crm").write_text(WEB)
     (folder / "setup.crm").write_text(SETUP)
     (folder / "keepalived.conf").write_text(KEEPALIVED)
-    assert main(["-F", "--accept-risk=unfenced-data", "configure", "load", "update", str(folder / "setup.crm")]) == 0
+    assert main(["-F", "configure", "load", "update", str(folder / "setup.crm")]) == 0
     where = {"web": "node1", "ip": "node1", "log": "node1", "spare": "node1", "db": "node1"}
     text = cib.read_text().replace("<status/>", status(where))
     cib.write_text(text.replace("<cib ", '<cib have-quorum="1" dc-uuid="1" ', 1))

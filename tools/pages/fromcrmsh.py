@@ -31,7 +31,8 @@ after a backslash is an error, and so is an address that cannot exist.
 unless the file or shadow CIB states it. crmsh ends them.
 
 **A change with a [risk](../operate/shell.md#risks) is refused**, even with `-F`, unless `--accept-risk` names it. crmsh
-commits it, such as a cloned guest, two resources with one address, or a file system without fencing.
+commits it, such as a cloned guest, two resources with one address, or, without fencing, a local file system or a
+promotable clone of any agent but `Stateful`.
 
 ## Forms that crmsh's manual omits
 

@@ -60,9 +60,7 @@ def test_cycles_are_found(text: str, owners: list[str]) -> None:
     ],
 )
 def test_edits_rewrite_constraints(hashell: Hashell, before: str, edit: str, after: str) -> None:
-    result = hashell(
-        "--accept-risk=unfenced-data", stdin=f"configure\n{PRIMITIVES}{PROMOTABLE}{before}\ncommit\n{edit}\ncommit\n"
-    )
+    result = hashell(stdin=f"configure\n{PRIMITIVES}{PROMOTABLE}{before}\ncommit\n{edit}\ncommit\n")
     assert result.code == 0, result.err
     assert hashell("configure", "show", "x").out.strip() == after
 

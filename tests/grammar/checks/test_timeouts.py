@@ -46,7 +46,7 @@ def test_a_short_timeout_gets_one_warning_whose_command_corrects_it(
 
 def test_the_remedy_adds_promotion_and_lowers_nothing(hashell: Hashell, cib_file: Path) -> None:
     clone = "primitive web ocf:pacemaker:Stateful op stop timeout=600s\nclone all web meta promotable=true"
-    hashell("--accept-risk=unfenced-data", "configure", stdin=f"{clone}\nop_defaults timeout=1s\n{REMEDY}")
+    hashell("configure", stdin=f"{clone}\nop_defaults timeout=1s\n{REMEDY}")
     assert timeout_of(cib_file, "stop") == "600s" and timeout_of(cib_file, "promote") != "1s"
 
 

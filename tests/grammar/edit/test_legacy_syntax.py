@@ -27,16 +27,9 @@ def read_pairs(cib_file: Path, parent: str) -> dict[str, str]:
 @pytest.mark.parametrize("route", ["update", "push", "replace", "script", "arguments"])
 def test_an_old_configuration_is_converted(hashell: Hashell, cib_file: Path, route: str) -> None:
     if route == "arguments":
-        results = [hashell("--accept-risk=unfenced-data", "configure", *shlex.split(line)) for line in OLD.splitlines()]
+        results = [hashell("configure", *shlex.split(line)) for line in OLD.splitlines()]
     else:
-        results = [
-            hashell(
-                "--accept-risk=unfenced-data",
-                "configure",
-                *([] if route == "script" else ["load", route, "-"]),
-                stdin=OLD,
-            )
-        ]
+        results = [hashell("configure", *([] if route == "script" else ["load", route, "-"]), stdin=OLD)]
     assert not any(result.code for result in results), results
     assert read_pairs(cib_file, "clone") == {
         "promotable": "true", "promoted-max": "1", "promoted-node-max": "1", "target-role": "Promoted",
@@ -94,7 +87,7 @@ def test_a_lifetime_does_not_block_commits(hashell: Hashell, cib_file: Path, sta
 
 def test_stored_old_forms_are_schema_faults_only_in_new_schemas(hashell: Hashell, cib_file: Path) -> None:
     cib_file.write_text(CIB.replace("-4.0", "-3.0"))
-    assert hashell("-F", "--accept-risk=unfenced-data", "configure", "load", "update", "-", stdin=OLD).code == 0
+    assert hashell("-F", "configure", "load", "update", "-", stdin=OLD).code == 0
     cib_file.write_text(cib_file.read_text().replace("-3.0", "-4.0"))
     errors = hashell("configure", "verify").err
     assert "<master> in <resources> is not part" in errors
@@ -150,7 +143,7 @@ def test_reloading_does_not_activate_a_stored_requires(hashell: Hashell, cib_fil
 
 
 def test_resource_meta_accepts_former_names(hashell: Hashell, cib_file: Path) -> None:
-    hashell("--accept-risk=unfenced-data", "configure", stdin=OLD)
+    hashell("configure", stdin=OLD)
     hashell("resource", "meta", "db-set", "set", "master-max", "2")
     assert read_pairs(cib_file, "clone")["promoted-max"] == "2" and "master-max" not in cib_file.read_text()
     assert hashell("resource", "meta", "db-set", "show", "master-max").out == "2\n"

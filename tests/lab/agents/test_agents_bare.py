@@ -37,12 +37,7 @@ def test_pacemakers_agents_set_attributes_without_pacemakers_tools(host: Host) -
     host.write("/root/config.crm", CONFIG)
     wait_for(
         "the configuration",
-        lambda: (
-            host.run(
-                "hashell", "--accept-risk=unfenced-data", "configure", "load", "update", "/root/config.crm", timeout=120
-            ).returncode
-            == 0
-        ),
+        lambda: host.run("hashell", "configure", "load", "update", "/root/config.crm", timeout=120).returncode == 0,
     )
 
     def value(name: str) -> str:

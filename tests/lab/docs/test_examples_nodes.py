@@ -126,9 +126,7 @@ def database(site: Website) -> Iterator[Website]:
     """A server on every host answers with the host's name; the address is where the database is promoted."""
     for host in site.hosts:
         host.start_unit("nginx")
-    # These hosts have no fence device.
-    site.alive().write("/root/promotable.crm", (EXAMPLES / "promotable.crm").read_text())
-    run(site.alive(), "--accept-risk=unfenced-data", "configure", "load", "update", "/root/promotable.crm")
+    site.load("promotable")
     yield site
     site.settle()
     for host in site.hosts:

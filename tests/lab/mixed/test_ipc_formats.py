@@ -43,7 +43,7 @@ def run(host: Host, command: str) -> str:
 
 def configure(host: Host) -> None:
     wait_for("node1 online", lambda: "Online: [ node1 ]" in host.run("crm_mon", "-1").stdout, 90, 1)
-    run(host, "hashell --accept-risk unfenced-data configure load update /root/config.crm")
+    run(host, "hashell configure load update /root/config.crm")
     wait_for("the promotion", lambda: "Promoted: [ node1 ]" in run(host, "crm_mon -1"), 60, 1)
 
 

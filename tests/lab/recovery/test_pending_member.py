@@ -23,7 +23,7 @@ def test_a_blocked_promotion_is_explained_until_the_controller_joins(lab: None) 
     for host in (first, second):
         peerlab.start_ours(host)
     wait_for("two nodes online", lambda: "Online: [ node1 node2 ]" in mon(first), 180)
-    load(first, CONFIG, "--accept-risk=no-startup-fencing")
+    load(first, CONFIG)
 
     def find_primary() -> Host | None:
         return next((host for host in (first, second, pending) if f"Promoted: [ {host.name} ]" in mon(first)), None)

@@ -179,12 +179,24 @@ def _list_ignoring_stop_failures(query: CibQuery) -> list[_Element]:
 def _check_clones(before: Cib | None, after: Cib) -> Iterator[OneNodeOnly]:
     for primitive in _list_new_primitives(before, after, _list_unsafe_clones):
         parent = next(primitive.iterancestors("clone", "master", "bundle"))
-        name, owner = primitive.get("id", ""), parent.get("id", "")
-        if parent.tag == "bundle":
-            hint = f"give {owner} one replica"
-        else:
-            hint = f"remove {name} from {owner}, then colocate and order it with the clone"
-        yield OneNodeOnly(owner=owner, message=describe_second_instance(after.query, primitive), hint=hint)
+        message = describe_second_instance(after.query, primitive)
+        hint = _advise_single_instance(after.query, primitive, parent)
+        yield OneNodeOnly(owner=parent.get("id", ""), message=message, hint=hint)
+
+
+def _advise_single_instance(query: CibQuery, primitive: _Element, parent: _Element) -> str:
+    name, owner = primitive.get("id", ""), parent.get("id", "")
+    if parent.tag == "bundle":
+        hint = f"give {owner} one replica"
+    elif len(parent.findall(".//primitive")) == 1:
+        hint = f"run {name} without a clone"
+    else:
+        group = next(primitive.iterancestors()).get("id")
+        hint = f"remove {name} from the group {group}, then colocate and order it with {owner}"
+    is_mount = query.agent(primitive).type == "Filesystem"
+    if is_mount and query.parameters(primitive).unconditional("fstype") in (None, "", "auto"):
+        return f"set fstype if it is a cluster or network file system, such as gfs2 or nfs; otherwise {hint}"
+    return hint
 
 
 def _list_unsafe_clones(query: CibQuery) -> list[_Element]:

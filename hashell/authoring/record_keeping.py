@@ -94,7 +94,8 @@ def _warn_of_loss(cib: Element, resource: str, effect: str) -> Diagnostic:
     return RecordOverridden(
         message=f"this change {effect}: {describe_holders(cib, resource)}, "
         "and promoting an outdated replica loses every write that it lacks",
-        hint="do this only if that data is lost for good, or if you have checked the replicas yourself",
+        hint="keep the node with the current data running until the other replicas have caught up; "
+        "override the records only if that data is lost for good, or if you have checked the replicas yourself",
     )
 
 

@@ -47,7 +47,6 @@ _VOTE_SECONDS = 10.0
 _LEAD = 2
 #: A missing majority may have raised its term any number of times, by two for each node that left it.
 _MINORITY_LEAD = 1000
-_CONFIRM = "make sure that {} is powered off, then run `cluster unblock --confirm-down`"
 
 
 @dataclass(frozen=True)
@@ -81,8 +80,8 @@ async def plan_unblock(cluster: Cluster, *, is_confirmed: bool = False) -> Unblo
     if not membership.is_blocked and not is_confirmed:
         votes = found.votes
         message = f"cannot unblock: this partition has {votes.total} of the {votes.quorum} votes that quorum needs"
-        absent = " ".join(peer.node for peer in membership.absent) or "every other node"
-        raise failed(message, f"start more nodes, or {_CONFIRM.format(absent)}", reason="no-quorum")
+        absent = tuple(peer.node for peer in membership.absent) or ("every other node",)
+        raise failed(message, f"start more nodes, or {_advise([], absent)}", reason="no-quorum")
     for peer in membership.absent:
         if peer.is_running:
             message = f"cannot unblock: {peer.describe()[0]}, and it may be running resources"
@@ -115,7 +114,9 @@ def require_fence_devices(root: etree._Element, nodes: tuple[str, ...]) -> None:
 
 def _advise(remedies: list[str], nodes: tuple[str, ...]) -> str:
     """Return a hint with the remedies for fencing, and manual confirmation of the nodes as the alternative."""
-    repair, confirm = "; ".join(dict.fromkeys(remedies)), _CONFIRM.format(" ".join(nodes))
+    repair = "; ".join(dict.fromkeys(remedies))
+    subject = f"{' and '.join(nodes)} {'is' if len(nodes) == 1 else 'are'}"
+    confirm = f"make sure that {subject} powered off, then run `cluster unblock --confirm-down`"
     return f"{repair}; or {confirm}" if repair else confirm
 
 

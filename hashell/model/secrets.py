@@ -22,8 +22,9 @@ if TYPE_CHECKING:
 SECRET_NAMES = ("*passw*", "*passphrase*", "*secret*", "*private_key", "*_token", "*-token")
 # Globs of secret agent parameters. The additional names can be harmless in other files.
 SECRET_PARAMETERS = (
-    *SECRET_NAMES, "*access_key", "*api_key", "*api-key", "*apikey", "*auth_key", "*bearer*", "*community",
-    "erlang_cookie", "hexadecimal_kg", "*pass", "*_pw", "*psk", "*pwd", "*token", "*webhook", "*webhook_url",
+    *SECRET_NAMES, "*access_key", "*api_key", "*api-key", "*apikey", "*auth_key", "*bearer*", "*bindpw",
+    "*community", "erlang_cookie", "hexadecimal_kg", "*pass", "*_pw", "*psk", "*pwd", "*rootpw", "*token", "*webhook",
+    "*webhook_url",
 )  # fmt: skip
 HIDDEN = "******"
 SHORTEST_MASK = "***"
@@ -56,6 +57,8 @@ _FORMS = (
     (" -p", rf"\b(?:mysql|mariadb)[\w-]*[ \t](?:[^\n]*?[ \t])?(?-i:-p){_WORD}"),
     (" -p", rf"\b(?:sshpass|fence_\w+(?:[ \t][^\n]*?)?)[ \t](?-i:-p)[ \t]*{_WORD}"),
     ("-cli", rf"\b(?:redis|valkey)-cli\b[^\n]*?[ \t]-a[ \t]+{_WORD}"),
+    ("%", r"""(?:^|[\s,"'=])user(?:name)?=[^\s,%"'<>&]+%([^\s,"'<>`]+)"""),  # the options of mount.cifs
+    ("%", r"""\b(?:smbclient|rpcclient|net)[ \t](?:[^\n]*?[ \t])?(?-i:-U)[ \t]*["']?[^\s%]+%([^\s"'<>`]+)"""),
     ("curl", r"""\bcurl\b[^\n]*?[ \t](?:-u|--user)[ =]?["']?[^\s:]*:([^\s"'<>`]+)"""),
 )
 _URL_PASSWORD = r"""://[^\s/:@"'<>\[]*:([^\s"<>]+)@"""

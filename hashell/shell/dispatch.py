@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from hashell.client.diagnostics import Note, failed
+from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.parse.character_checks import check_characters
 from hashell.grammar.tokenizer import LogicalLine, Word, check_complete, split_words
 from hashell.model.diagnostics import HashellError
@@ -175,7 +175,12 @@ def _run_accepting(session: Session, command: Command, words: list[Word], start:
         session.stack[:] = start
         raise
     with session.accepting(hazards):
-        return _run_in_form(session, command, others, start)
+        code = _run_in_form(session, command, others, start)
+    if code == ExitCode.OK and (command.statement or command.edits) and session.pending:
+        option = f"{ACCEPT_RISK.name} {','.join(sorted(hazards))}"
+        message = f"{ACCEPT_RISK.name} has no effect on a line that commits nothing"
+        session.tell(Warned(message=message, hint=f"commit with `configure commit {option}`"))
+    return code
 
 
 def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:

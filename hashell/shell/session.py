@@ -347,7 +347,9 @@ class Session(Context):
             else:
                 self.warn_once(risk.as_diagnostic())
         if asked:
-            self.confirm(f"{'. '.join(risk.as_question() for risk in asked)}. Continue anyway")
+            # A hazard's sentence fills several lines, so it gets a paragraph.
+            separator = ".\n\n" if self.terminal and any(risk.hazard for risk in asked) else ". "
+            self.confirm(separator.join([*(risk.as_question() for risk in asked), "Continue anyway"]))
             self.announced.update(risk.message for risk in asked)
             self.confirmed.update(risk.message for risk in asked)
 

@@ -18,6 +18,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 from hashell.operations import guard
 from hashell.operations.commit import Commit, commit_edit
+from hashell.operations.harm import find_named_hazards
 from hashell.shell.session import Session
 from hashell.tui.cluster_changes.command_runner import classify_command
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
@@ -80,6 +81,47 @@ def test_option_on_a_line_of_a_script_applies_to_that_line_only(hashell: Hashell
     script = f"{DISK}\ncommit --accept-risk unfenced-data\n{other}\ncommit\n"
     assert hashell("-F", "configure", stdin=script).code == ExitCode.REFUSED
     assert etree.parse(cib_file).xpath("//primitive/@id") == ["disk"]
+
+
+def test_option_on_a_pending_statement_points_to_the_commit(hashell: Hashell, cib_file: Path) -> None:
+    advice = "commit --accept-risk unfenced-data"
+    refused = hashell("-F", "configure", stdin=f"{DISK} {ACCEPT}\ncommit\n")
+    assert refused.code == ExitCode.REFUSED and advice in refused.err
+    assert hashell("-F", "configure", stdin=f"{DISK}\n{advice}\n").code == 0 and has_disk(cib_file)
+
+
+def test_option_on_a_statement_that_commits_draws_no_warning(hashell: Hashell) -> None:
+    accepted = hashell("-F", "-f", "-", stdin=f"configure {DISK} {ACCEPT}\n")
+    assert accepted.code == 0 and "--accept-risk" not in accepted.err
+
+
+@pytest.mark.parametrize(
+    ("unsafe", "advice", "safe"),
+    [
+        (f"{DISK}\nclone c disk", "disk without a clone", DISK),
+        (f"{DISK.replace('ext4', 'auto')}\nclone c disk", "set fstype", f"{DISK.replace('ext4', 'nfs')}\nclone c disk"),
+        (
+            f"{DISK}\nprimitive d Dummy\ngroup g d disk\nclone c g",
+            "disk from the group g",
+            f"{DISK}\nprimitive d Dummy\ngroup g d\nclone c g\ncolocation with inf: disk c\norder after c disk",
+        ),
+    ],
+)
+def test_advice_for_an_unsafe_clone_can_be_followed(hashell: Hashell, unsafe: str, advice: str, safe: str) -> None:
+    load = ("-F", ACCEPT, "configure", "load", "update", "-")
+    refused = hashell(*load, stdin=unsafe)
+    assert refused.code == ExitCode.REFUSED and advice in refused.err
+    assert hashell(*load, stdin=safe).code == 0
+
+
+def test_question_has_a_paragraph_for_each_risk(hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
+    Path("clone.crm").write_text(f"{DISK}\nclone disks disk")
+    questions: list[str] = []
+    monkeypatch.setattr(Session, "terminal", property(lambda _: True, lambda *_: None), raising=False)
+    monkeypatch.setattr(Session, "read_line", lambda _, question: questions.append(question) or "n")
+    assert hashell("configure", "load", "update", "clone.crm").code == ExitCode.ERROR
+    paragraphs = questions[-1].split("\n\n")
+    assert [find_named_hazards([each]) for each in paragraphs] == [{"unfenced-data"}, {"unsafe-clone"}, set()]
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
+import io
 import os
 import subprocess
 
@@ -57,7 +59,8 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace, 
 
             if not is_agent_call():
                 before = await cluster.cib()
-                edit(trial := Cib(copy_tree(before)))
+                with contextlib.redirect_stderr(io.StringIO()):  # the real edit prints the notes
+                    edit(trial := Cib(copy_tree(before)))
                 await refuse_hazards(before, trial.root, cluster.source, given)
             _, changed = await cluster.change(edit)
             if given.command == "set-parameter" and not given.element:

@@ -26,10 +26,12 @@ def unblock(session: Session, words: Arguments) -> ExitCode:
     if plan is None:
         session.note("this partition has quorum; nothing to do")
         return ExitCode.OK
-    if names := " ".join(plan.nodes):
-        _warn_of_newer_data(session, names)
-        confirm = f"If {names} is still running, resources will run twice. Is it powered off"
-        session.confirm(confirm if plan.is_confirmed else f"Fence {names} and start the resources here")
+    if plan.nodes:
+        either, all_of = " or ".join(plan.nodes), " and ".join(plan.nodes)
+        _warn_of_newer_data(session, either)
+        subject = "Is it" if len(plan.nodes) == 1 else "Are they all"
+        confirm = f"If {either} is still running, resources will run twice. {subject} powered off"
+        session.confirm(confirm if plan.is_confirmed else f"Fence {all_of} and start the resources here")
     baseline = take_baseline(session)
     session.run(carry_out(session.cluster(), plan, session.note))
     session.connection.count_change()

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from hashell.model.exit_codes import ExitCode
+from hashell.ra.bundled_agents import AGENTS
 from tests.server.harness import HASHELL, Site, served_cluster
 from tests.support.patience import wait_until
 
@@ -33,10 +34,10 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
 
 def install_database(site: Site) -> None:
-    """Install `ocf:test:Database`. It runs `Stateful`, but counts as data like any other promotable agent."""
+    """Install `ocf:test:Database`. It is a copy of `Stateful`, but counts as data like any other promotable agent."""
     agent = site.cluster.base / "resource.d/test/Database"
     agent.parent.mkdir(exist_ok=True)
-    agent.write_text('#!/bin/sh\nexec "$OCF_ROOT/resource.d/pacemaker/Stateful" "$@"\n')
+    agent.write_text((AGENTS / "ocf/Stateful").read_text())
     agent.chmod(0o755)
 
 

@@ -116,7 +116,8 @@ def _main(arguments: list[str]) -> int:
             return code
         from hashell.model.hazards import Hazard
 
-        arguments = ["-y", f"--accept-risk={','.join(Hazard)}", *arguments[1:]]  # the preview reports them itself
+        reported = sorted(set(Hazard) - {Hazard.MISREAD_VALUE})  # the preview reports these itself
+        arguments = ["-y", f"--accept-risk={','.join(reported)}", *arguments[1:]]
     if is_from_monitor := arguments[:1] == ["_await"]:
         arguments = ["-w", *arguments[1:]]
     if arguments[:1] == ["crm"]:  # a command pasted from crmsh documentation

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.agenttools.cib_access import open_cib, query_all, select_source
 from hashell.agenttools.errors import ToolError
-from hashell.agenttools.hazard_gate import add_risk_option, rehearse
+from hashell.agenttools.hazard_gate import add_risk_option, read_accepted, rehearse
 from hashell.agenttools.options import Options, duration
 from hashell.agenttools.output import Output
 from hashell.agenttools.xml_io import read_xml
@@ -116,7 +116,7 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace, out: Outpu
                 # Imported late, because agents query far more often than they write.
                 from hashell.agenttools.schema_validation import validate_request
 
-                await validate_request(cib, op, section, data, options)
+                await validate_request(cib, op, section, data, options, accepted=read_accepted(given))
             copy = None
             if given.command in (*_VALIDATED, "erase"):
                 # With --force too, because the copy shows which records are kept.

@@ -17,7 +17,7 @@ from lxml import etree
 
 from hashell.agenttools.cib_access import CibAccess, open_cib, query_all, select_base_source
 from hashell.agenttools.errors import ToolError
-from hashell.agenttools.hazard_gate import add_risk_option, rehearse
+from hashell.agenttools.hazard_gate import add_risk_option, read_accepted, rehearse
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output, add_document, add_text
 from hashell.agenttools.schema_validation import validate_request
@@ -147,7 +147,7 @@ async def _commit(settings: NodeSettings, path: Path, given: argparse.Namespace)
     async with open_cib(settings, _TOOL, source=select_base_source(settings)) as cib:
         for message in keep_later_state(shadow, read_base(path), await query_all(cib)):
             print(message, file=sys.stderr)
-        await validate_request(cib, "cib_replace", section, data)
+        await validate_request(cib, "cib_replace", section, data, accepted=read_accepted(given))
 
         async def replace(client: CibAccess) -> None:
             await client.call("cib_replace", section=section, data=data)

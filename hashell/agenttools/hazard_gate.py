@@ -25,13 +25,23 @@ from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.cib.client import CibError
 
 if TYPE_CHECKING:
+    from hashell.model.hazards import Hazard
     from hashell.operations.harm import Risk
 
 
 def add_risk_option(options: Options) -> None:
     """Add the option that accepts a risk for the commands that need `--force` anyway."""
-    text = "accept the risk NAME, where --force is required anyway"
+    text = "accept the risk NAME, which --force may not accept"
     options.value("--accept-risk", text=text, metavar="NAME", action="append", default=[])
+
+
+def read_accepted(given: argparse.Namespace) -> frozenset[Hazard]:
+    """Return the hazards that `--accept-risk` names. Raises HashellError for any other name."""
+    if not (names := getattr(given, "accept_risk", ())):
+        return frozenset()
+    from hashell.operations.harm import parse_hazards
+
+    return parse_hazards(names)
 
 
 async def rehearse(
@@ -79,9 +89,9 @@ async def refuse_hazards(
     """
     if is_agent_call() or (given.force and not always_forced):
         return
-    from hashell.operations.harm import parse_hazards, refuse_risks
+    from hashell.operations.harm import refuse_risks
 
-    accepted = parse_hazards(getattr(given, "accept_risk", ()))
+    accepted = read_accepted(given)
     # The checks use blocking connections of their own.
     risks = await asyncio.to_thread(_find_risks, before, after, source)
     try:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 import sys
+from collections.abc import Collection
 
 from lxml import etree
 
@@ -17,6 +18,7 @@ from hashell.agenttools.value_guard import guard_request
 from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hazards import Hazard
 from hashell.model.schema import describe
 from hashell.model.schema.elements import Violation
 from hashell.model.schema.tolerance import sort_violations, tools_refuse
@@ -24,11 +26,17 @@ from hashell.stack.wire.cib.client import CibError
 
 
 async def validate_request(
-    cib: CibAccess, op: str, section: str | None, data: etree._Element | None, options: int = 0
+    cib: CibAccess,
+    op: str,
+    section: str | None,
+    data: etree._Element | None,
+    options: int = 0,
+    *,
+    accepted: Collection[Hazard] = (),
 ) -> None:
     """Raise ToolError if a request would violate the CIB's schema, or warn if the violation is a tolerated one.
 
-    Values that the cluster would misread are rewritten in `data`, or refused too.
+    Values that the cluster would misread are rewritten in `data`, or refused too, unless they are `accepted`.
     """
     try:
         current = await query_all(cib)
@@ -45,7 +53,8 @@ async def validate_request(
     result = execute()
     if result is None:  # the CIB manager must judge the request, because ACLs may have hidden parts of this copy
         return
-    result = guard_request(current, result, data, execute)
+    if Hazard.MISREAD_VALUE not in accepted:
+        result = guard_request(current, result, data, execute)
     if violations := check_change(current, result):
         raise ToolError("\n  ".join([f"Call failed: {rc_text(Rc.SCHEMA_VALIDATION)}", *violations]), ExitCode.CONFIG)
 

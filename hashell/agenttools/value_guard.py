@@ -1,11 +1,10 @@
 """Rewrites or refuses the values that the cluster would misread, for the tools that change the configuration.
 
-A call from a resource agent is never examined: a refusal could fail its operation, and the imports would slow it down.
+Calls from resource agents and DRBD's handlers are never examined: a refusal or a slow import could fail a failover.
 """
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 from lxml.etree import _Element as Element
 
+from hashell.agenttools.cib_access import is_agent_call
 from hashell.agenttools.errors import ToolError
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def guard_pair(section: str, tag: str, name: str, value: str) -> tuple[str, str]:
     """Return the name and value to store for one attribute or option. Raises ToolError."""
-    if _is_agent() or value.startswith(("value++", "value+=")):
+    if is_agent_call() or value.startswith(("value++", "value+=")):
         return name, value
     from hashell.grammar.checks.exact_values import require_exact_pair
 
@@ -37,7 +37,7 @@ def guard_pair(section: str, tag: str, name: str, value: str) -> tuple[str, str]
 
 def guard_dampening(delay: str | None) -> str | None:
     """Return a node attribute's dampening in a form that the attribute manager reads as meant. Raises ToolError."""
-    if not delay or _is_agent():
+    if not delay or is_agent_call():
         return delay
     from hashell.model.values.misreadings import check_timeout
 
@@ -50,7 +50,7 @@ def guard_dampening(delay: str | None) -> str | None:
 @contextmanager
 def guard_edit(cib: Cib) -> Iterator[None]:
     """Rewrite the values that a `with` block gives a CIB. Raises ToolError."""
-    if _is_agent():
+    if is_agent_call():
         yield
         return
     from hashell.grammar.checks.exact_values import require_exact_values
@@ -71,7 +71,7 @@ def guard_request(
     `repeat` executes the request again, and returns the resulting CIB or None. Return the CIB that the request now
     produces. If the request cannot express the rewrite, as with a patch that has a digest, it is refused.
     """
-    if _is_agent():
+    if is_agent_call():
         return after
     from hashell.grammar.checks.exact_values import MisreadValue, judge_values, require_exact_values
     from hashell.grammar.editable_cib import Cib
@@ -106,10 +106,6 @@ def _repeat_rewrite(given: Element, part: Element, written: dict[Element, dict[s
         given.attrib.pop(name, "")
     given.attrib.update({name: value for name, value in part.items() if written[part].get(str(name)) != value})
     given.extend(deepcopy(pair) for pair in part.iterfind("nvpair[@id]") if pair not in written)
-
-
-def _is_agent() -> bool:
-    return bool(os.environ.get("OCF_RESOURCE_INSTANCE"))
 
 
 @contextmanager

@@ -34,7 +34,7 @@ class Validation:
     agents: ClusterAgents
     history: Sequence[etree._Element]  #: earlier working copies, the oldest first
     loaded: Collection[str]  #: ids loaded from a file, which may name nodes that have not joined yet
-    is_restoring: bool = False  #: `config` has been in use before, so its values count as stored
+    keeps_values: bool = False  #: `config` has been in use before, so its values count as stored
 
     def run(self, everything: bool) -> tuple[list[Diagnostic], list[Diagnostic]]:
         """Return (errors that nothing overrides, other problems), for the changed objects or for `everything`."""
@@ -69,9 +69,9 @@ class Validation:
         """Return errors for the misread settings that the changes introduce, and warnings for stored ones."""
         from hashell.grammar.checks.exact_values import MisreadValue, judge_values, list_misread_values
 
-        found = [] if self.is_restoring else judge_values(self.original.root, self.config.root)
+        found = [] if self.keeps_values else judge_values(self.original.root, self.config.root)
         new = {each.text() for each in found if isinstance(each, MisreadValue)}
-        stored = list_misread_values(self.config.root) if everything or self.is_restoring else found
+        stored = list_misread_values(self.config.root) if everything or self.keeps_values else found
         return [each for each in found if isinstance(each, MisreadValue)], [e for e in stored if e.text() not in new]
 
     def _list_hazards(self) -> list[Diagnostic]:

@@ -26,6 +26,7 @@ from hashell.lightclass import dataclass
 from hashell.model.cib.merge import MergeConflict, merge
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.hazards import Hazard
 from hashell.model.hints import commands_in
 from hashell.model.secrets import copy_redacted, redact_diff
 
@@ -41,6 +42,8 @@ UNDO_DEPTH = 50
 
 class Dialogue(Protocol):
     """The interface through which a front end shows messages and asks questions."""
+
+    accepted: frozenset[Hazard]  #: the hazards that the user has accepted by name
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         """Show errors, warnings and notes."""
@@ -104,6 +107,11 @@ class Workspace:
         self.incomplete = ""
         self.is_restoring = False  #: the changes bring back an earlier configuration, whose values stay as they were
         self.reload()
+
+    @property
+    def keeps_values(self) -> bool:
+        """Whether settings that the cluster would misread are stored as they are, instead of rewritten or refused."""
+        return self.is_restoring or Hazard.MISREAD_VALUE in self._dialogue.accepted
 
     def reload(self) -> None:
         """Read the CIB again; changes are lost. Raises HashellError."""
@@ -248,7 +256,7 @@ class Workspace:
 
         with self.config.attempt() as before:
             yield before
-            if not self.is_restoring:
+            if not self.keeps_values:
                 rewrite_values(before, self.config)
         if is_explicit:
             self.overrides |= list_changed_keys(before, self.config.root)
@@ -297,7 +305,8 @@ class Workspace:
         elements = find_changed_objects(self.config, Configuration(before, self.agents, self.parser))
         names = [object_id(element) for element in elements]
         found = [f for f in check(self.config, elements) if isinstance(f, CheckError) and f.owner in names]
-        found += [f for f in judge_values(before, self.config.root) if isinstance(f, MisreadValue)]
+        if not self.keeps_values:
+            found += [f for f in judge_values(before, self.config.root) if isinstance(f, MisreadValue)]
         noted = {note.text() for note in notes}
         new = [f for f in found if f not in self._said and f.text() not in noted]
         self._said = [f for f in self._said if f.owner not in names] + found
@@ -375,7 +384,7 @@ class Workspace:
         false errors.
         """
         history = [step.root for step in self._earlier]
-        validation = Validation(self.original, self.config, self.agents, history, self.loaded, self.is_restoring)
+        validation = Validation(self.original, self.config, self.agents, history, self.loaded, self.keeps_values)
         if self._is_restricted_by_acls():
             self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
             misread, stored = validation.find_misread_values(everything)
@@ -488,6 +497,11 @@ class Workspace:
         blocking = errors if refused or fatal or not forced else []
         said = [one.text() for one in self._said]
         self._dialogue.tell(*refused, *(f for f in found if f in blocking or f.text() not in said))
+        if refused and self.loaded:
+            from hashell.grammar.checks.exact_values import HOW_TO_KEEP, MisreadValue
+
+            if any(isinstance(each, MisreadValue) for each in refused):
+                self._dialogue.tell(HOW_TO_KEEP)
         question = "Do you still want to commit"
         if refused or fatal or (errors and not forced and not self._dialogue.insist(question)):
             count = len(refused) + len(errors)

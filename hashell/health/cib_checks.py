@@ -14,6 +14,7 @@ from hashell.health.context import Context
 from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Severity
+from hashell.model.hazards import Hazard
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.unresponsive_daemons import EXECUTOR
 from hashell.stack.pengine import Role
@@ -42,6 +43,8 @@ _SAFEGUARDS = {
 
 class _NoDialogue:
     """A silent stand-in for the user interface, for validating the configuration non-interactively."""
+
+    accepted: frozenset[Hazard] = frozenset()
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         """Discard progress messages."""

@@ -30,3 +30,6 @@ class Hazard(StrEnum):
     IGNORED_STOP_FAILURE = "ignored-stop-failure"  #: `on-fail=ignore` applies to the stop or demotion of data
     OVERWRITTEN_DISK = "overwritten-disk"  #: a disk that holds data would become an SBD disk
     DELETED_MEMBER = "deleted-member"  #: a reload of corosync.conf would expel a node that is running
+    MISREAD_VALUE = (
+        "misread-value"  #: a setting is stored as it is written, although the cluster misreads or ignores it
+    )

@@ -21,6 +21,7 @@ from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.hazards import Hazard
 from hashell.model.secrets import has_secrets
 from hashell.operations.actions import Edit
 from hashell.operations.configuration_risks import find_configuration_risks
@@ -45,7 +46,7 @@ class Commit:
     The change keeps all data records but those in `overrides`. With `is_explicit`, the user has named everything that
     `edit` changes, so it may override any record. If `read` is given, it is the current CIB, which `edit` must replace
     instead of modifying it with a validated one. Otherwise, new values that the cluster would misread are rewritten or
-    refused here, unless the change `is_rollback`.
+    refused here, unless the change `is_rollback` or the user has accepted them.
     """
 
     def __init__(
@@ -59,7 +60,8 @@ class Commit:
         is_rollback: bool = False,
     ) -> None:
         self._context = context
-        self._edit = edit if read is not None or is_rollback else with_exact_values(edit)
+        keeps_values = is_rollback or Hazard.MISREAD_VALUE in context.accepted
+        self._edit = edit if read is not None or keeps_values else with_exact_values(edit)
         self._is_explicit, self._overrides = is_explicit, overrides
         self.before = context.cib().root if read is None else read
         self.after = Cib(deepcopy(self.before) if read is None else read)

@@ -139,7 +139,10 @@ def _build_target(workspace: Workspace, request: TextRequest) -> tuple[list[Stat
         with workspace.change(is_explicit=request.revision is not None):
             if request.revision is None:
                 workspace.loaded.update(each.id for each in statements)
-                return statements, reconcile(workspace.config, statements, prune=request.prune)
+                leftovers = reconcile(
+                    workspace.config, statements, prune=request.prune, keeps_values=workspace.keeps_values
+                )
+                return statements, leftovers
             apply_edited(workspace.config, original, statements)
             return statements, Leftovers()
     except HashellError as error:

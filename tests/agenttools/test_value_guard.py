@@ -66,3 +66,21 @@ def test_replacement_keeps_a_stored_value_and_rewrites_a_new_one(run: Run, monke
     Path("new.xml").write_text(Path("cib.xml").read_text().replace('"1m30s"', '"1m30s" timeout="2m30s"'))
     assert run("cibadmin --replace -x new.xml")[0] == 0
     assert etree.parse("cib.xml").find(".//op[@interval='1m30s'][@timeout='150s']") is not None
+
+
+def test_a_misread_value_is_stored_as_it_is_if_accepted(run: Run) -> None:
+    assert run(f"{OP.format('1month')} --accept-risk misread-value")[0] == 0
+    assert etree.parse("cib.xml").xpath("//op[@id='o']/@interval") == ["1month"]
+
+
+def test_a_shadow_cib_with_a_misread_value_is_committed_if_accepted(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("CIB_shadow_dir", str(Path.cwd()))
+    original = Path("cib.xml").read_text()
+    with monkeypatch.context() as patch:
+        patch.setenv("DRBD_RESOURCE", "r0")
+        assert run(OP.format("1month"))[0] == 0
+    Path("cib.xml").rename("shadow.old")
+    Path("cib.xml").write_text(original)
+    assert run("crm_shadow --commit old --force")[0] == 78
+    assert run("crm_shadow --commit old --force --accept-risk misread-value")[0] == 0
+    assert "1month" in Path("cib.xml").read_text()

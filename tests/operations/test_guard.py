@@ -74,3 +74,15 @@ def test_late_confirmation_is_refused(tmp_path: Path) -> None:
     way.process.kill()
     way.process.wait()
     assert not way.keep()
+
+
+@pytest.mark.parametrize("value", ["1m30s", "1month"])
+def test_rollback_restores_a_misread_value_as_it_was(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, value: str
+) -> None:
+    monkeypatch.setattr(guard, "_TRY_SECONDS", 0.0)
+    before = with_new_resource()
+    operations = etree.SubElement(before.find(".//primitive[@id='new']"), "operations")
+    etree.SubElement(operations, "op", id="check", name="monitor", interval="10s", timeout=value)
+    result = roll_back(tmp_path / "cib.xml", before, with_new_resource(), with_new_resource())
+    assert result.xpath("//op[@id='check']/@timeout") == [value]

@@ -36,6 +36,31 @@ def test_restore_asks_first_replaces_the_configuration_and_keeps_revocations(
     assert hashell("cluster", "restore", str(archive)).code == 0 and cib_file.read_text() == after
 
 
+def test_restore_into_an_empty_cluster_keeps_misread_values_and_accepted_risks(
+    hashell: Hashell, cib_file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    hosts, archive = make_cluster(tmp_path, Network()), tmp_path / "backup.tar.gz"
+    monkeypatch.setattr(handlers, "require_real_host", lambda _: None)
+    monkeypatch.setattr(handlers, "this_host", lambda: hosts[0])
+    monkeypatch.setattr(handlers, "all_hosts", lambda _: hosts)
+    monkeypatch.setattr(handlers.node_control, "is_cluster_running", lambda _: True)
+    resources = """<resources><clone id="mounts"><primitive id="mount" class="ocf" provider="heartbeat"
+      type="Filesystem"><meta_attributes id="meta"><nvpair id="role" name="target_role" value="Stopped"/>
+      </meta_attributes><instance_attributes id="params"><nvpair id="type" name="fstype" value="ext4"/>
+      </instance_attributes><operations><op id="check" name="monitor" interval="1m30s" timeout="0"/>
+      <op id="again" name="monitor" interval="60s"/></operations></primitive></clone>
+      <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="address-params">
+      <nvpair id="ip" name="ip" value="192.0.2.300"/></instance_attributes></primitive></resources>"""
+    saved = parse(cib_file.read_text().replace("<resources/>", resources))
+    backup.save(backup.collect(hosts, saved), archive, hosts[0].settings)
+
+    assert hashell("cluster", "restore", "-y", str(archive)).code == 11
+    result = hashell("--accept-risk=unsafe-clone,unfenced-data", "cluster", "restore", "-y", str(archive))
+    assert result.code == 0, result
+    for path in ("//resources//op/@*", "//resources//nvpair/@*"):
+        assert sorted(parse(cib_file.read_text()).xpath(path)) == sorted(saved.xpath(path))
+
+
 def test_backup_refuses_an_unreachable_node_and_asks_before_overwriting(
     hashell: Hashell, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

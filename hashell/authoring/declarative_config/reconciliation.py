@@ -58,11 +58,13 @@ class Leftovers:
                 self.kept.append(entry)
 
 
-def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: bool = False) -> Leftovers:
+def reconcile(
+    config: Configuration, statements: Sequence[Statement], *, prune: bool = False, keeps_values: bool = False
+) -> Leftovers:
     """Update a configuration to match crm statements, preserving run-time settings. Raises HashellError.
 
     `config.root` is replaced with a new document. Objects that already match stay exactly as they are. prune: delete
-    the objects that the statements omit.
+    the objects that the statements omit. keeps_values: rewrite no setting that the cluster would misread.
     """
     leftovers = Leftovers()
     with config.attempt() as before:
@@ -99,7 +101,8 @@ def reconcile(config: Configuration, statements: Sequence[Statement], *, prune: 
                 else:
                     leftovers.extra.append(key.name)
         apply_statements(config, statements, Mode.UPDATE, previous=before)
-        rewrite_values(before, config)  # first, so that the comparisons below see what will be stored
+        if not keeps_values:
+            rewrite_values(before, config)  # first, so that the comparisons below see what will be stored
         restore_secrets(config, before)  # validation rejects the masks that remain
         target = index_objects(config)
         for constraint in list_runtime_constraints(config.root):

@@ -20,13 +20,14 @@ from hashell.grammar.diagnostics import ChangeNote, CheckError, CheckWarning, Un
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.hazards import Hazard
 
 #: A setting may need a new name, then a new value, and then that value under the other name of a renamed option.
 _PASSES = 3
 
 
 class MisreadValue(UnusableValue):
-    """A change introduces a setting that the cluster would misread or ignore. Nothing overrides this error."""
+    """A change introduces a setting that the cluster would misread or ignore. -F does not override this error."""
 
     fatal: bool = True
 
@@ -42,6 +43,13 @@ class ValueRewritten(ChangeNote):
 
     def text(self) -> str:
         return f"{self.owner}: {self.message}" if self.owner else self.message
+
+
+#: Follows the refusal of a file's or shadow CIB's values, which may have been in use.
+HOW_TO_KEEP = ChangeNote(
+    message="to restore an earlier configuration as it was, repeat the command with the global option "
+    f"--accept-risk {Hazard.MISREAD_VALUE}"
+)
 
 
 def rewrite_values(before: Element, cib: Cib) -> bool:

@@ -213,14 +213,18 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     change that is known to be later than the shadow CIB.
     """
     from hashell.authoring.workspace import Workspace
-    from hashell.grammar.checks.exact_values import require_exact_values
+    from hashell.grammar.checks.exact_values import HOW_TO_KEEP, require_exact_values
     from hashell.operations.actions import edit_copy
     from hashell.operations.risks import find_maintenance_risks
 
     space = Workspace(session.connection, session)
     before = space.original.root
     space.config.root = edit_copy(before, _build_replacement(path, wanted))
-    require_exact_values(before, space.config)
+    try:
+        if not space.keeps_values:
+            require_exact_values(before, space.config)
+    except HashellError as error:
+        raise HashellError(*error.diagnostics, HOW_TO_KEEP) from None
     session.tell(*space.config.notes)
     space.keep_records()
     after, base = space.config.root, read_base(path)

@@ -135,7 +135,7 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
             objects.erase(space.config)
         statements = convert_legacy(space.config, statements)  # push must keep the defaults that this adds
         apply_statements(space.config, statements, Mode.UPDATE, previous=before)
-        if not space.is_restoring:
+        if not space.keeps_values:
             rewrite_values(before, space.config)  # first, so that `target_role` counts as a stated target-role
         restore_secrets(space.config, before)  # validation rejects the masks that remain
         if method == "push":

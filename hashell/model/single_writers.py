@@ -18,8 +18,9 @@ if TYPE_CHECKING:
 
 #: The types of `Filesystem` that hold no data of their own, or whose server coordinates the nodes that mount them.
 _SERVED = frozenset({
-    "9p", "aznfs", "beegfs", "ceph", "cifs", "efs", "fuse.glusterfs", "glusterfs", "lustre", "nfs", "nfs4", "none",
-    "overlay", "overlayfs", "rozofs", "smb3", "smbfs", "tmpfs", "virtiofs",
+    "9p", "aznfs", "beegfs", "ceph", "cifs", "davfs", "efs", "fuse.ceph", "fuse.glusterfs", "fuse.s3fs", "fuse.sshfs",
+    "gcsfuse", "glusterfs", "lustre", "moosefs", "nfs", "nfs4", "none", "overlay", "overlayfs", "rozofs", "smb3",
+    "smbfs", "tmpfs", "virtiofs",
 })  # fmt: skip
 #: The types that several nodes can mount from one disk, because they take cluster-wide locks or cannot be written.
 _SHAREABLE = frozenset({"cramfs", "cvfs", "erofs", "gfs", "gfs2", "gpfs", "iso9660", "ocfs2", "squashfs"})
@@ -121,9 +122,10 @@ def _is_shared_address(query: CibQuery, primitive: _Element, given: Attributes) 
 
 
 def _is_shared_mount(given: Attributes) -> bool:
-    if _is_always_true(given, "force_clones") or (_SERVED | _SHAREABLE).issuperset(_list_values(given, "fstype")):
-        return True
-    return all(map(_writes_no_disk, _list_values(given, "options")))
+    options = _list_values(given, "options")
+    has_locks = not any("lockproto=lock_nolock" in each.split(",") for each in options)  # GFS2 as a local file system
+    is_shared_type = has_locks and (_SERVED | _SHAREABLE).issuperset(_list_values(given, "fstype"))
+    return is_shared_type or _is_always_true(given, "force_clones") or all(map(_writes_no_disk, options))
 
 
 def _writes_no_disk(options: str) -> bool:

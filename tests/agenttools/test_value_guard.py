@@ -84,3 +84,8 @@ def test_a_shadow_cib_with_a_misread_value_is_committed_if_accepted(run: Run, mo
     assert run("crm_shadow --commit old --force")[0] == 78
     assert run("crm_shadow --commit old --force --accept-risk misread-value")[0] == 0
     assert "1month" in Path("cib.xml").read_text()
+
+
+def test_rewrite_by_crm_resource_is_reported_once(run: Run) -> None:
+    code, _, errors = run("crm_resource -r web --meta -p failure-timeout -v 1m30s")
+    assert code == 0 and errors.count("90s") == 1

@@ -136,6 +136,14 @@ class RecordReader:
         return is_synchronous and len(parameters.get("node_list", "").split()) >= 3
 
 
+def is_recorded_ban(cib: Element, constraint: Element) -> bool:
+    """Return whether a constraint is a data record, which no advice may propose to remove."""
+    ident = constraint.get("id", "")
+    if not ident.startswith("cli-ban-"):
+        return ident.startswith(DRBD_BAN_PREFIX)
+    return RecordKey("ban", ident) in RecordReader(cib).read(cib)
+
+
 def list_pairs(cib: Element, *, transient: bool = False) -> Iterator[tuple[RecordKey, Element]]:
     """Yield the node attributes and cluster properties. A status attribute precedes the permanent one that it hides."""
     places = [("status/node_state", "transient_attributes/instance_attributes/nvpair")] if transient else []

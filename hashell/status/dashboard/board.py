@@ -224,6 +224,7 @@ class MoveConstraintView:
     banned: bool  # a ban rather than a preference
     until: str = ""  # expiry time, "" = never
     promoted: bool = False  # applies only to the promoted role
+    is_record: bool = False  # an agent may have created it to keep diverged data out
 
     def text(self) -> str:
         """Describe the constraint's effect and expiry."""

@@ -16,6 +16,7 @@ from hashell.lightclass import replace
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.cib.version import CibVersion
+from hashell.model.data_records import is_recorded_ban
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.operation.unfinished import add_pending_entries, find_stops_delaying_join
@@ -454,5 +455,5 @@ def _list_move_constraints(cib: etree._Element, now: DateTime) -> Iterator[MoveC
             promoted = any(
                 parse_role(each.get("role")) == Role.PROMOTED for each in constraint.iter("rsc_location", "rule")
             )
-            banned = ident.startswith("cli-ban-")
-            yield MoveConstraintView(ident, constraint.get("rsc") or "", node, banned, until, promoted)
+            banned, is_record = ident.startswith("cli-ban-"), is_recorded_ban(cib, constraint)
+            yield MoveConstraintView(ident, constraint.get("rsc") or "", node, banned, until, promoted, is_record)

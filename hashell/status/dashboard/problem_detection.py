@@ -97,6 +97,8 @@ def problems_of(board: Board) -> list[Problem]:
     found += list_storage_problems(board)
     for held in (each for each in board.move_constraints if not board.is_moving(each)):
         remedy, advice = f"resource clear {held.resource}", ": {} removes the constraint"
+        if held.is_record:
+            remedy, advice = f"why {held.resource} {held.node}", _WHY
         found.append(Problem(held.text(), remedy, advice, "constraint", held.id, severe=False))
     if not board.stonith_enabled:
         found.append(report_fencing_disabled(board))

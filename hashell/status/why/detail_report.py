@@ -12,6 +12,7 @@ from lxml import etree
 
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
+from hashell.model.data_records import is_recorded_ban
 from hashell.model.diagnostics import HashellError
 from hashell.model.hints import commands_in
 from hashell.model.operation.timeouts import Timeouts
@@ -250,6 +251,8 @@ def build_element_details(shot: Snapshot, id: str) -> DetailReport:
     if element is not None:
         named = [value for key, value in element.attrib.items() if key in ("rsc", "with-rsc", "first", "then")]
         story.add("Between", [str(value) for value in named])
+        if is_recorded_ban(shot.cib, element):
+            return story
         if id.startswith(("cli-ban-", "cli-prefer-")) and element.get("rsc"):
             story.suggest_commands(f"resource clear {element.get('rsc')}")
         story.suggest_commands(f"configure delete {id}")

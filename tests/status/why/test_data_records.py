@@ -58,3 +58,19 @@ def test_advice_is_to_bring_back_the_node_with_the_data(hashell: Hashell, cib_fi
     causes = list(walk(json.loads(hashell("--output-as=json", "why", subject).out)))
     assert any(each.get("kind") == "outdated-data" and "node1" in each["text"] for each in causes)
     assert {each["remedy"] for each in causes if each.get("remedy")} == {"cluster start node1"}
+
+
+def test_status_does_not_advise_clearing_the_ban_of_a_diverged_standby(hashell: Hashell, cib_file: Path) -> None:
+    text = """
+    primitive db ocf:heartbeat:pgsql params rep_mode=sync node_list="node1 node2 node3"
+    clone dbs db meta promotable=true
+    primitive web ocf:pacemaker:Dummy
+    location cli-ban-db-on-node2 db role=Started -inf: node2
+    location cli-ban-web-on-node2 web role=Started -inf: node2
+    """
+    assert hashell("-F", "--accept-risk=unfenced-data", "configure", "load", "update", "-", stdin=text).code == 0
+    let_run(cib_file, db="node1")
+    problems = " ".join(json.loads(hashell("--output-as=json", "status").out)["problems"])
+    assert "why db node2" in problems and "resource clear web" in problems
+    assert "resource clear db" not in problems
+    assert hashell("why", "db", "node2").code == 0

@@ -11,7 +11,7 @@ SETUP = "primitive s ocf:pacemaker:Stateful\nclone c s meta promotable=true\n"
 
 
 def test_manual_action_does_not_promote_an_outdated_replica(hashell: Hashell, cib_file: Path) -> None:
-    assert hashell("--accept-risk=unfenced-data", "configure", stdin=SETUP).code == 0
+    assert hashell("configure", stdin=SETUP).code == 0
     outdate = ("node", "attribute", "node2", "set", "master-s", "-1")
     assert hashell("--accept-risk=outdated-replica", *outdate).code == 0
     let_run(cib_file, s="node2")

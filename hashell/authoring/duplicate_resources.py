@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.model.fencing_lease_policy.chains import find_reachable
@@ -67,7 +67,16 @@ def _has_separate_places(cib: Cib, primitives: Sequence[_Element], notes: Sequen
     is_opt_in = not cib.query.is_enabled("symmetric-cluster")
     limits = [note for note in notes if is_opt_in or note.relation in (NEVER, NEEDS)]
     places = {
-        frozenset(note.id if note.where == "by rule" else note.where for note in limits if note.resource in lineage)
+        frozenset(_describe_place(cib, note) for note in limits if note.resource in lineage)
         for lineage in map(_list_lineage, primitives)
     }
     return all(places) and len(places) == len(primitives)
+
+
+def _describe_place(cib: Cib, note: Note) -> Hashable:
+    """Return what a constraint selects, so that two constraints with the same conditions give the same result."""
+    constraint = cib.find(note.id)
+    if constraint is None or not (rules := cib.query.rules(constraint)):
+        return note.where
+    conditions = (each for rule in rules for each in rule.iter("expression", "date_expression", "date_spec"))
+    return frozenset(frozenset(item for item in each.items() if item[0] != "id") for each in conditions)

@@ -271,6 +271,7 @@ FOLLOWING = "colocation a inf: r bases{0}\ncolocation b inf: s bases{0}"
         (f"{DISKS}location a r -inf: n1\nlocation b s -inf: n2", False),
         (f"{DISKS}location a r rule -inf: #uname ne n1\nlocation b s rule -inf: #uname ne n2", False),
         (f"{DISKS}location a r -inf: n1\nlocation b s -inf: n1", True),
+        (f"{DISKS}location a r rule -inf: pingd lt 1\nlocation b s rule -inf: pingd lt 1", True),
         (f"{DISKS}location a r 100: n1\nlocation b s 100: n2", True),
         (f"{DISK}\n{TWIN} meta target-role=Stopped", False),
         (f"{DISK} fstype=gfs2\n{TWIN} fstype=gfs2", False),

@@ -57,7 +57,9 @@ def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> 
 def test_equivalent_configurations_give_the_same_results(hashell: Hashell, cib_file: Path, seed: int) -> None:
     random = Random(seed)
     Path("generated.crm").write_text(generate_configuration(random))
-    loaded = hashell("-F", "configure", "load", "update", "generated.crm")
+    loaded = hashell(
+        "-F", "--accept-risk=unfenced-data,duplicate-resource", "configure", "load", "update", "generated.crm"
+    )
     assert loaded.code == 0, loaded.err
     plain = etree.fromstring(cib_file.read_bytes())
     expected = observe(hashell, cib_file, plain)

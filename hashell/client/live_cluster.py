@@ -123,10 +123,10 @@ class LiveCluster(Cluster):
     async def newest(self) -> etree._Element:
         return await self._query()
 
-    async def _query(self) -> etree._Element:
+    async def _query(self, options: int = 0) -> etree._Element:
         try:
             async with self._daemons.translate_errors("the CIB manager", 120):
-                return move_to_new_document(await self._cib.query())
+                return move_to_new_document(await self._cib.query(options=options))
         except CibError as error:
             raise self._refusal(error) from None
 
@@ -281,7 +281,8 @@ class LiveCluster(Cluster):
     async def lacks_quorum(self) -> bool:
         if report := await self._storage_report(None):
             return not report.is_quorate
-        return (await self.cib()).get("have-quorum") == "0"
+        root = self._cib.cib if self._cib.cib is not None else await self._query(CallOption.NO_CHILDREN)
+        return root.get("have-quorum") == "0"
 
     async def storage_reports(self) -> list[storage_report.StorageReport]:
         cib = self._cib.cib if self._cib.cib is not None else await self._query()

@@ -59,20 +59,20 @@ class Commit:
         read: Element | None = None,
         is_rollback: bool = False,
     ) -> None:
-        self._context = context
-        keeps_values = is_rollback or Hazard.MISREAD_VALUE in context.accepted
-        self._edit = edit if read is not None or keeps_values else with_exact_values(edit)
+        self._context, self._edit = context, edit
+        self._checks_values = read is None and not is_rollback
         self._is_explicit, self._overrides = is_explicit, overrides
         self.before = context.cib().root if read is None else read
         self.after = Cib(deepcopy(self.before) if read is None else read)
-        self._apply(self.after)
+        self._apply(self.before, self.after)
 
-    def _apply(self, cib: Cib) -> None:
-        if self._is_explicit:
-            self._edit(cib)
-            return
-        current = cib.root if cib.root is self.before else deepcopy(cib.root)
+    def _apply(self, current: Element, cib: Cib) -> None:
+        """Make the change in `cib`, which starts out equal to `current`."""
         self._edit(cib)
+        if self._checks_values:
+            make_values_exact(self._context, current, cib)
+        if self._is_explicit:
+            return
         result = keep_records(current, cib.root, self._overrides)
         cib.root = result.root
         cib.notes += result.list_notes()
@@ -102,7 +102,7 @@ class Commit:
 
         current = self._wait_for_probes(seconds)
         wanted = Cib(deepcopy(current))
-        self._apply(wanted)
+        self._apply(current, wanted)
         names = require_stops(current, wanted.root) if must_stop else plan_stops(current, wanted.root).stoppable
         if not names:
             return None
@@ -138,7 +138,7 @@ class Commit:
             if end_stops is not None:  # the edit would take the target roles for a conflicting change
                 end_stops(cib)
             current = deepcopy(cib.root)
-            self._apply(cib)
+            self._apply(current, cib)
             # Two changes that are safe alone may not be so together: one disables fencing, the other adds data.
             context.require_accepted(find_change_risks(current, cib.root, source))
 
@@ -149,16 +149,12 @@ class Commit:
             cluster.takes_back = ()
 
 
-def with_exact_values(edit: Edit) -> Edit:
-    """Return an edit that also rewrites or refuses the settings of `edit` that the cluster would misread."""
+def make_values_exact(context: Context, before: Element, after: Cib) -> None:
+    """Rewrite the new settings that the cluster would misread, unless the user accepts them. Raises HashellError."""
     from hashell.grammar.checks.exact_values import require_exact_values
 
-    def exact_edit(cib: Cib) -> None:
-        before = deepcopy(cib.root)
-        edit(cib)
-        require_exact_values(before, cib)
-
-    return exact_edit
+    if Hazard.MISREAD_VALUE not in context.accepted:
+        require_exact_values(before, after)
 
 
 def announce_risks(context: Context, before: Element, after: Element) -> None:

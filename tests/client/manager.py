@@ -8,6 +8,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc, copy_tree
 from hashell.settings import NodeSettings
+from hashell.stack.wire.cib import storage_report
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
 from tests.status.clusters import cluster
 
@@ -34,12 +35,18 @@ class Manager:
             return
         number = request.element.get("cib_callid")
         answer = etree.Element("cib-reply", cib_op=op, cib_callid=number, cib_rc=str(self.rc))
-        if op == "cib_query":
+        options = int(request.element.get("cib_callopt", "0"))
+        if op == "cib_query" and request.element.get("cib_section") == storage_report.XPATH:
+            answer.set("cib_rc", str(int(Rc.ENXIO)))  # as Pacemaker does
+        elif op == "cib_query" and options & CallOption.NO_CHILDREN:
+            answer.set("cib_rc", "0")
+            etree.SubElement(etree.SubElement(answer, "cib_calldata"), "cib", self.cib.attrib)
+        elif op == "cib_query":
             self.reads += 1
             answer.set("cib_rc", "0")
             etree.SubElement(answer, "cib_calldata").append(copy_tree(self.cib))
         else:
-            tried = int(request.element.get("cib_callopt", "0")) & CallOption.DRYRUN
+            tried = options & CallOption.DRYRUN
             self.asked.append(f"{op}?" if tried else str(op))
             answer.set("cib_rc", str(self.permitted.get(str(op), self.rc)))
         client.event(answer)

@@ -13,9 +13,8 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import RESOURCES
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
-from hashell.model.hazards import Hazard
 from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
-from hashell.operations.commit import commit_edit, with_exact_values
+from hashell.operations.commit import commit_edit, make_values_exact
 from hashell.operations.runner import Runner
 from hashell.shell.session import Session
 
@@ -139,7 +138,9 @@ def confirm_edit(
     if not (session.checks_risks or check):
         return
     before = session.cib().root
-    after = edit_copy(before, edit if Hazard.MISREAD_VALUE in session.accepted else with_exact_values(edit))
+    edited = Cib(edit_copy(before, edit))
+    make_values_exact(session, before, edited)
+    after = edited.root
     if check:
         check(before, after)
     if not transient:

@@ -257,7 +257,7 @@ class Monitor(NavigationActions):
 
         After a terminal resize, the height is final only once the other widgets have been laid out.
         """
-        if self._available_height() != self._shared:
+        if self.is_running and self.screen_stack and self._available_height() != self._shared:
             self._divide_height()
 
     def _available_height(self) -> int:

@@ -55,7 +55,7 @@ def cluster(tmp_path_factory):
 def remove_constraint(monkeypatch):
     monkeypatch.setattr(drbd_fence_peer, "_PROMOTION_SECONDS", 0)
     yield
-    run_tool("cibadmin", "-D", "-X", f'<rsc_location id="{CONSTRAINT}"/>')
+    run_tool("cibadmin", "--force", "-D", "-X", f'<rsc_location id="{CONSTRAINT}"/>')
 
 
 def shell(line):
@@ -143,7 +143,8 @@ def test_late_unfence_leaves_the_ban_of_a_newer_disconnection():
 
 
 def test_constraint_of_drbd_utils_is_respected_and_taken_over():
-    shell(f"configure location {CONSTRAINT} copies rule role=Promoted -inf: drbd-host ne one")
+    constraint = f"{CONSTRAINT} copies rule role=Promoted -inf: drbd-host ne one"
+    shell(f"--accept-risk=outdated-replica configure location {constraint}")
     with pytest.raises(ToolError):
         call(Handler.fence, "node2", SECONDARY)
     assert call(Handler.fence, "node1", PRIMARY) == PEER_BANNED

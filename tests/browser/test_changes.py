@@ -88,6 +88,7 @@ def test_a_plan_shows_all_restarts_before_any_move(console):
         for n in range(20)
     ]
     plan = {"id": "1", "changed": True, "changes": [], "steps": steps, "disruptions": ["move"], "diagnostics": []}
+    plan["risks"] = []
     console.page.route("**/actions/plan", lambda route: route.fulfill(json=plan))
     console.plan_action("node2", "Standby")
     expect(console.plan.locator(".steps .badge")).to_have_text(["restart"] * 20)
@@ -111,7 +112,8 @@ def test_node_is_put_in_standby_and_brought_back_online(site, console):
 def test_a_risk_must_be_checked_before_its_plan_is_applied(site, console):
     console.go_to("Configuration")
     expect(console.editor).to_be_editable()
-    console.editor.fill(f"{console.editor.input_value()}\nrsc_defaults risky: requires=quorum")
+    data = "primitive disk ocf:pacemaker:Dummy meta requires=quorum\nclone risky disk meta promotable=true"
+    console.editor.fill(f"{console.editor.input_value()}\n{data} target-role=Stopped")
     console.button("Review changes…").click()
     box = console.plan.get_by_label("Accept the risk unfenced-data")
     expect(box).not_to_be_checked()
@@ -119,7 +121,7 @@ def test_a_risk_must_be_checked_before_its_plan_is_applied(site, console):
     box.check()
     console.confirm()
     assert "requires=quorum" in site.shell("configure", "show")
-    site.shell("-w", "configure", "delete", "risky")
+    site.shell("-w", "configure", "delete", "risky", "disk")
 
 
 def test_an_edit_whose_resource_fails_shows_the_agents_text_as_text(site, console):

@@ -28,7 +28,7 @@ def test_tables_contain_commands() -> None:
 @pytest.mark.parametrize("command", [one for one in COMMANDS if not one.startswith(_NOT_HERE)])
 def test_equivalent_command_succeeds_or_needs_a_live_cluster(hashell: Hashell, command: str) -> None:
     for name in ("web", "db", "vm100"):
-        assert hashell("configure", "primitive", name, "ocf:pacemaker:Dummy").code == 0
+        assert hashell("configure", "primitive", name, "ocf:pacemaker:Stateful").code == 0
     result = hashell("-F", *shlex.split(command))
     live = "needs a live cluster" in result.err
     assert result.code == 0 or live, result.err

@@ -24,9 +24,7 @@ def promised(name: str) -> set[str]:
 @pytest.mark.parametrize("name", TODAY)
 def test_no_recorded_interface_is_missing(name: str) -> None:
     gone = promised(name) - TODAY[name]()
-    assert promised(name) and not gone, (
-        f"docs/reference/compatibility.md promises these to users: {sorted(gone)}"
-    )
+    assert promised(name) and not gone, f"docs/reference/compatibility.md promises these to users: {sorted(gone)}"
 
 
 def test_compatibility_page_lists_this_releases_protocol_versions() -> None:

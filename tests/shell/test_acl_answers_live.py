@@ -124,7 +124,10 @@ def test_replacing_a_section_of_a_live_cluster_keeps_the_list_of_current_replica
     wait_until(lambda: read("crm_attribute -q -n current-replicas-db") == "node1\n", timeout=60)
     older = read("cibadmin -Q -o crm_config").replace('value="node1"', 'value="node2"').replace('"7"', '"8"')
     assert run_tool(["cibadmin", "--replace", "-o", "crm_config", "-X", older]) == 0
-    assert [read(f"crm_attribute -q -n {name}") for name in ("current-replicas-db", "batch-limit")] == ["node1\n", "8\n"]
+    assert [read(f"crm_attribute -q -n {name}") for name in ("current-replicas-db", "batch-limit")] == [
+        "node1\n",
+        "8\n",
+    ]
     assert run_tool(["crm_attribute", "-n", "current-replicas-db", "-v", "node2"]) == ExitCode.UNSAFE
 
 

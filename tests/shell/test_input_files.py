@@ -174,7 +174,7 @@ def test_xml_past_a_limit_is_refused(hashell: Hashell, monkeypatch, command, bui
 
 @pytest.mark.parametrize(
     ("content", "cause"),
-    [(b"a = " + b"[" * 5000, "nested"), (b"# \xfc", "UTF-8"), (bytes(limits.MAX_SETTINGS_BYTES + 1), "1 MiB")],
+    [(b"a = " + b"[" * 200_000, "nested"), (b"# \xfc", "UTF-8"), (bytes(limits.MAX_SETTINGS_BYTES + 1), "1 MiB")],
     ids=["nested", "latin-1", "large"],
 )
 def test_wrong_wizard_file_is_refused(hashell: Hashell, monkeypatch, tmp_path, content, cause) -> None:

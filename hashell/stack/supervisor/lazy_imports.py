@@ -18,6 +18,7 @@ LAZY_MODULES = (
     "hashell.model.error_reason_codes",
     "hashell.ra.dbus_library",
     "hashell.stack.wire.peers.cpg_connection",
+    "html",
     "importlib.util",
     "re2",
     "unicodedata",

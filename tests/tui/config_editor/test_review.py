@@ -106,7 +106,7 @@ async def test_commit_is_retried_after_a_lost_connection(tmp_path: Path, monkeyp
     path = cib_file(tmp_path)
     commit, tries = Draft.commit, []
 
-    def lost_at_first(draft: Draft, *, force: bool = False, shown: object = None) -> list[str]:
+    def lost_at_first(draft: Draft, *, force: bool = False, **_: object) -> list[str]:
         tries.append(force)
         if len(tries) == 1:
             raise HashellError(NotConnected(where="node node1"))
@@ -128,7 +128,7 @@ async def test_commit_is_retried_after_a_lost_connection(tmp_path: Path, monkeyp
 async def test_draft_is_kept_when_no_node_answers(
     by_ssh: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def lost(draft: Draft, *, force: bool = False, shown: object = None) -> list[str]:
+    def lost(draft: Draft, *, force: bool = False, **_: object) -> list[str]:
         raise HashellError(NotConnected(where="node node1"))
 
     monkeypatch.setattr(Draft, "commit", lost)
@@ -151,7 +151,7 @@ async def test_commit_to_a_frozen_node_keeps_the_draft_and_can_be_retried(
 ) -> None:
     commit, tries, broken_off = Draft.commit, [], threading.Event()
 
-    def frozen_at_first(draft: Draft, *, force: bool = False, shown: object = None) -> list[str]:
+    def frozen_at_first(draft: Draft, *, force: bool = False, **_: object) -> list[str]:
         tries.append(force)
         if len(tries) == 1:
             broken_off.wait()

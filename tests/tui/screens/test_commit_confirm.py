@@ -105,7 +105,7 @@ async def test_change_can_be_confirmed_only_after_it_has_taken_effect(monkeypatc
     stage, guard = came_by_address(monkeypatch)
     done = asyncio.Event()
 
-    async def carry_out(*_: object) -> bool:
+    async def carry_out(*_: object, **__: object) -> bool:
         await done.wait()
         return True
 

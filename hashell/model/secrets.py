@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterable
-from fnmatch import fnmatchcase, translate
+from fnmatch import fnmatchcase
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Any
 
@@ -79,9 +79,10 @@ _Span = tuple[int, int]
 # -- names and values --------------------------------------------------------------------------------------------
 
 
+@lru_cache(maxsize=1024)
 def is_secret(name: str) -> bool:
     """Return whether a parameter with this name holds a secret."""
-    return _compile_globs(SECRET_PARAMETERS).match(name.lower()) is not None
+    return any(fnmatchcase(name.lower(), glob) for glob in SECRET_PARAMETERS)
 
 
 def has_secrets(cib: _Element) -> bool:
@@ -309,10 +310,10 @@ def redact_known_values(text: str, secrets: Iterable[str]) -> str:
     """Redact values that are known to be secret wherever they appear, also if they are escaped for XML or a URL."""
     spans: list[_Span] = []
     for secret in {spelling for each in secrets for spelling in _list_spellings(each) if spelling in text}:
-        pattern = re.escape(secret)
+        escaped = re.escape(secret)
         if len(secret) < _DISTINCTIVE_LENGTH:
-            pattern = rf"(?:(?<![\w-])|(?<= -\w)){pattern}(?![\w-])"
-        spans += (found.span() for found in re.finditer(pattern, text))
+            escaped = rf"(?:(?<![\w-])|(?<= -\w)){escaped}(?![\w-])"
+        spans += (found.span() for found in re.finditer(escaped, text))
     return _replace(text, spans)
 
 
@@ -468,11 +469,6 @@ def _mentions(lower: str, globs: tuple[str, ...]) -> bool:
 @cache
 def _compile(pattern: str) -> regular_expressions.Pattern:
     return regular_expressions.compile_re2(f"(?is){pattern}", groups=True)
-
-
-@cache
-def _compile_globs(globs: tuple[str, ...]) -> re.Pattern[str]:
-    return re.compile("|".join(map(translate, globs)))
 
 
 def _name_regex(pattern: str) -> str:

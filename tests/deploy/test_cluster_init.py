@@ -138,8 +138,8 @@ def _three(monkeypatch: pytest.MonkeyPatch) -> tuple[JoinTarget, Machine, str]:
 
 
 def _ring(votes: int, members: Sequence[int]) -> str:
-    """Return a node's ring status as JSON."""
-    names = {node: f"node{node}" for node in (1, 2, 3, 4)}
+    """Return a node's ring status as JSON. Its node list has a fourth node once that has joined."""
+    names = {node: f"node{node}" for node in (1, 2, 3, *members)}
     view = RingView(
         here=1,
         names=names,

@@ -100,7 +100,7 @@ test-browser: setup $(BROWSER_TOOLS) $(AXE)
 
 $(AXE): | setup
 	@command -v npm >/dev/null || { echo "npm is needed to fetch axe-core; on Debian: apt-get install npm" >&2; exit 5; }
-	npm install --prefer-offline --loglevel=error --no-audit --no-fund --ignore-scripts --prefix $(VENV)/axe axe-core@4.14.1
+	npm install --prefer-offline --loglevel=error --no-audit --no-fund --ignore-scripts --prefix $(VENV)/axe axe-core@4.14.2
 
 # Expose rare races by stalling event loops and threads. For other tests: HASHELL_PARTS=tests/client
 stalls: setup

@@ -37,6 +37,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="git is not inst
 def start(tmp_path):
     repository = tmp_path / "repository"
     programs = {"bin/make": MAKE, "bin/dpkg-query": "echo installed", "repository/tools/peerlab/peerlab": ""}
+    programs["bin/python3.15"] = "echo $0"
     for name, text in programs.items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)

@@ -9,6 +9,8 @@ fencing. A new request from a user is always executed.
 
 If the target rejoined or restarted, a controller's request is cancelled. The controller decides again when the node
 joins the DC and reports its resources. A request for `start-alone` is cancelled too: its only reason was the absence.
+So is a controller's request once the DC has unfenced the target. No controller would count its result, so the node
+would stay in the cluster without its storage.
 
 CPG delivers messages in the same order everywhere, so a fencer has seen all messages that precede a request. If there
 is any doubt, the node is fenced. That is the case if the node was seen or unfenced after the earlier fencing, if quorum
@@ -66,6 +68,7 @@ class RedundancyTracker:
             for other in self._open():
                 if other.action != "on" and other.target.lower() == op.target.lower():
                     self._ring.unfence(other)
+                    other.is_readmitted |= op.by_controller
         return self._ring.note(op)
 
     def fenced(self, op: FenceOp, now: float, *, member: bool) -> None:
@@ -122,7 +125,7 @@ class RedundancyTracker:
             return False
         if op.client_name == A_FENCER:  # The request may fall between a new boot's join and its greeting.
             return self._ring.has_new_boot(op) or op.boot != self._ring.get_fencer(op.target).boot
-        has_joined = op.was_absent or op.join != self._ring.get_join(op.target)
+        has_joined = op.was_absent or op.is_readmitted or op.join != self._ring.get_join(op.target)
         return op.by_start_alone or (op.by_controller and has_joined)
 
     def _is_boot_ended(self, op: FenceOp) -> bool:

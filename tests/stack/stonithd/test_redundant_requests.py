@@ -293,3 +293,16 @@ def test_dropped_redundant_operation_is_not_restored_by_a_history_sync(ended: bo
     bus.apply("n3" if not ended else "n1", [SendPeer(broadcast_message([over if ended else op]))])
     bus.run()
     assert [list(bus.cores[name].history.ops) for name in ALL] == [[], [], []]
+
+
+@pytest.mark.parametrize(
+    ("requester", "unfencer", "runs"), [("crmd", "crmd", 0), ("hashell", "crmd", 1), ("crmd", "hashell", 1)]
+)
+def test_only_the_dcs_unfencing_cancels_its_delayed_fencing(requester: str, unfencer: str, runs: int) -> None:
+    bus = cluster()
+    bus.device("n2", "F", pcmk_delay_base="20")
+    bus.fence(bus.client("n1", requester), "n3", "off")
+    bus.run(5)
+    bus.fence(bus.client("n2", unfencer), "n3", "on")
+    bus.run()
+    assert len(bus.cuts()) == runs

@@ -98,6 +98,7 @@ class FenceOp:
     created: float = 0.0
     join: int | None = None  # the number of the target's latest join at request time; None if not tracked
     was_absent: bool = False  # the target was not a member at request time
+    is_readmitted: bool = False  # a controller has requested the target's unfencing since then
     learned_at: float = 0.0  # monotonic time at which this fencer learned of the operation
     has_lost_quorum: bool = False  # this node has been without quorum since then
     sequence: int = 0  # orders the request among the joins that this fencer has seen; 0 if not tracked

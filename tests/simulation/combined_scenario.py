@@ -96,6 +96,8 @@ def choose_combination(seed: int) -> Settings:
     tuned = REPLICATED if options.get("op.on-fail") == "demote" else dice.choice(site.single + site.cloned)
     if is_tuned and tuned == REPLICATED and "database" not in workload:
         workload += ("database",)
+    if policy == "ignore" and "database" in workload:  # refused as well, because an outdated node can start alone
+        policy = "stop"
     # Two primaries would leave the agents' records in a state that only an administrator can resolve.
     has_one_primary = "database" in workload and not (tuned == REPLICATED and "meta.requires" in options)
     return Settings(

@@ -188,7 +188,7 @@ class Operator:
         self._pick.focus = focus
         return subject
 
-    def _act(self, action: Action, session: Session) -> Waits:
+    def _act(self, action: Action, session: Session, *, has_checked: bool = False) -> Waits:
         cluster, before = self._cluster, session.read()
         if action.verb == "restart" and not _has_instance(before, action):
             action = replace(action, argument="")
@@ -197,7 +197,7 @@ class Operator:
         if action.verb == "force-promote":
             heed(risks, (Harm.DUPLICATE,))
             cluster.writer.forced.add(action.argument)
-        else:
+        elif not has_checked:
             heed(risks)
         self._announce(action.verb, before, after, is_node_loss=action.declaration.is_fencing)
         if action.declaration.is_fencing:
@@ -398,7 +398,8 @@ class Operator:
         self._begin(f"refresh {resource}", partial(self._act, Action("refresh", resource, where)), node)
 
     def confirm_loss(self, node: Node, lost: Node) -> None:
-        self._begin(f"confirm {lost.name}", partial(self._act, Action("confirm", lost.name)), node)
+        """Confirm the loss of a node that the operator has seen to be off, which is what a warning would ask for."""
+        self._begin(f"confirm {lost.name}", partial(self._act, Action("confirm", lost.name), has_checked=True), node)
 
     def force_promotion(self, node: Node) -> None:
         self._begin(

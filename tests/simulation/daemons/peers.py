@@ -102,8 +102,11 @@ class PeerLink:
         self.heard.append(int(number))
         if not to or to == self._node.name:
             self._world.copies.message = int(number)
+            before = self.peers.name_of(effect.nodeid)
             self.peers.learn_name(effect.nodeid, f"n{effect.nodeid}")
             element, sender = etree.fromstring(text), self.peers.name_of(effect.nodeid)
+            if sender != before:  # as in `CpgConnection`
+                self._on_peers(GroupChange(self.peers.online(), [], [], evicted=False))
             element.set("src", sender)
             self._on_message(sender, element)
 

@@ -39,7 +39,8 @@ _HAS_JOINED = etree.XPath(
     "@in_ccm!='0' and @in_ccm!='false'"
     " and (@remote_node='true' or (@join='member' and @crmd!='0' and @crmd!='offline'))"
 )
-_UNREPORTED_PATH = re.compile(rf"/cib/status/node_state\[@id='([^']*)'\]/{UNREPORTED}\[@id='([^']*)'\]")
+_STATE_PATH = re.compile(r"/cib/status/node_state\[@id='([^']*)'\]")
+_UNREPORTED_PATH = re.compile(rf"{_STATE_PATH.pattern}/{UNREPORTED}\[@id='([^']*)'\]")
 
 
 def _is_erased(history: etree._Element) -> bool:
@@ -209,6 +210,16 @@ def build_obsolete_path(node_id: str, resource: str, probe: etree._Element) -> s
 def build_stopped_path(node_id: str, resource: str) -> str:
     """Build the XPath that matches the record of a migration only if a successful stop has followed it."""
     return f"{build_record_path(node_id, resource)}[{_IS_STOPPED.format(resource=xpath_literal(resource))}]"
+
+
+def find_written_unreported(diff: etree._Element) -> Iterator[tuple[str, etree._Element]]:
+    """Yield the node id and the element of each `<possibly_active>` that a CIB diff creates or changes."""
+    for record in diff.iter(UNREPORTED):
+        change = next(record.iterancestors("change"), diff)
+        if (state := next(record.iterancestors("node_state"), None)) is not None:
+            yield state.get("id", ""), record
+        elif found := _STATE_PATH.match(change.get("path", "")):
+            yield found[1], record
 
 
 def find_deleted_unreported(diff: etree._Element) -> Iterator[tuple[str, str]]:

@@ -238,8 +238,7 @@ class Controller(StateMachine):
             busy = self.te.has_pending_actions()
             self.results.take(analyze_diff(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
-        if renewed:
-            self.te.unreported.restore(diff)
+        self.te.unreported.handle_change(diff, is_replacement=renewed)
         if renewed and touches(diff, "configuration"):
             self.role.maintain_properties()  # A join can adopt a CIB that has the values of another DC.
         elif touches(diff, "crm_config") and notification.get("cib_clientname") not in CONTROLLER_NAMES:

@@ -26,6 +26,7 @@ class UnreportedOperations:
         self._open: set[tuple[str, str]] = set()  # (node id, resource) of the records that this transition can end
         self._migrations: set[tuple[str, str]] = set()  # the same, of the records that name a migration's source
         self._call_ids: dict[str, int] = {}  # the highest of each node in this transition's input, by node id
+        self._known: dict[tuple[str, str], dict[str, str]] = {}  # what the records in the CIB say about migrations
 
     def read(self, cib: etree._Element) -> None:
         """Find the records in a scheduler input that a result of the next transition can end."""
@@ -88,12 +89,29 @@ class UnreportedOperations:
         update = possibly_active.build_unreported(node_id, resource, call_id, **migration)
         self._ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE, done)
 
-    def restore(self, diff: etree._Element) -> None:
-        """Rewrite the records that a merge has removed, except those of nodes that are known to be down."""
+    def handle_change(self, diff: etree._Element, *, is_replacement: bool) -> None:
+        """Follow the CIB's records, and rewrite those that a merge has removed."""
         for node_id, resource in possibly_active.find_deleted_unreported(diff):
-            peer, remote = self._ctx.peers.by_id(node_id), self._ctx.remote(node_id)
-            if (peer and (peer.member or peer.expected != "down")) or (remote and remote.here):
-                self.record(node_id, resource)
+            migration = self._known.pop((node_id, resource), {})
+            if is_replacement:
+                self._restore(node_id, resource, migration)
+        for node_id, record in possibly_active.find_written_unreported(diff):
+            migration = {name: record.get(name, "") for name in (SOURCE, SOURCE_BOOT)}
+            # Only an arrival is a fact. An interruption may be the guess of a partition that had lost the source.
+            migration |= {OUTCOME: Outcome.ARRIVED.value} if record.get(OUTCOME) == Outcome.ARRIVED else {}
+            self._known[node_id, record.get("id", "")] = migration if record.get(SOURCE) else {}
+
+    def _restore(self, node_id: str, resource: str, migration: dict[str, str]) -> None:
+        """Rewrite a record unless its node is known to be down.
+
+        Without the migration's source, a probe would take a paused copy for the guest. A controller that does not know
+        the source leaves what the others write.
+        """
+        peer, remote = self._ctx.peers.by_id(node_id), self._ctx.remote(node_id)
+        if (peer and (peer.member or peer.expected != "down")) or (remote and remote.here):
+            self._open.add((node_id, resource))
+            update = possibly_active.build_unreported(node_id, resource, None, **migration)
+            self._ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def resolve(self, action: Action, result: etree._Element, graph: Transition) -> None:
         """Delete a record if the successful action has put the resource's true state into the node's history.

@@ -163,7 +163,11 @@ class Caller(Context):
         """Build the `Result` of the current API call from its plan, messages and whether it changed the cluster."""
         plan, changed = self.plan, self.connection.change_count > self._change_count
         assert plan is not None
-        messages = tuple(dict.fromkeys((*plan.diagnostics, *convert_diagnostics(self.messages))))
+        risks = {each.text for each in plan.diagnostics if each.risk}  # a later check of the hosts reports them again
+        later = (
+            each for each in convert_diagnostics(self.messages) if each.severity == "error" or each.text not in risks
+        )
+        messages = tuple(dict.fromkeys((*plan.diagnostics, *later)))
         return Result(
             changed, changed and self.is_committed, plan.id, plan.changes, plan.steps, plan.kept, plan.extra, messages
         )

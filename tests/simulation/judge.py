@@ -191,10 +191,12 @@ class Judge:
             self._world.violated(f"{resource} is active on {[holder.name for holder in holders]}")
 
     def record_overlap(self, resource: str) -> None:
-        """Note on which nodes a resource is active at once, apart from those where an expired lease blocks it."""
-        blocked = [
-            n.name for n in self._world.nodes.values() if resource in self.covered and n.machine.is_blocked(resource)
-        ]
+        """Note on which nodes a resource is active at once, apart from those where an expired lease blocks it.
+
+        What `requires` lets start elsewhere does not rely on the lease, so both of its instances count.
+        """
+        is_leased = resource in self.covered - self.unprotected
+        blocked = [node.name for node in self._world.nodes.values() if is_leased and node.machine.is_blocked(resource)]
         holders = sorted(name for name in self._world.holders(resource) if name not in blocked)
         if resource not in self.copied:
             self.overlaps.update((resource, *pair) for pair in combinations(holders, 2))

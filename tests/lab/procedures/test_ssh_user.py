@@ -74,6 +74,7 @@ def test_commands_work_on_each_node_through_sudo_and_as_root(site: Website) -> N
     run(TWO, "sudo hashell cluster health")
     assert run(TWO, "sudo hashell cluster run 'echo $(id -un) $PWD' node1").endswith("root /root\n")
     run(TWO, "sudo hashell cluster rotate-key -y")
+    run(TWO, "sudo hashell resource secret power-node1 unstash password")
     run(TWO, "sudo hashell resource secret power-node1 stash password")
     cron = "env -i HOME=/root PATH=/usr/bin:/bin $(command -v hashell)"
     assert "from node2" in run(ONE, f"{cron} cluster backup {ARCHIVE}", user="root")

@@ -146,11 +146,12 @@ class Results:
     def confirm_cancellation(self, finding: Removed) -> bool:
         """Complete a recurring operation's cancel action when its history entry is deleted from the CIB.
 
-        Return whether the transition has such an action.
+        Return whether the transition has sent such an action. Otherwise the deletion has another cause.
         """
         superseded = (sent.action for sent in self.te.overlap.list_running())
         for action in (*superseded, *self.te.graph.actions.values()):
-            if action.task == "cancel" and action.node_id == finding.node_id and action.key == finding.key:
+            is_sent = action.task == "cancel" and action.executed
+            if is_sent and action.node_id == finding.node_id and action.key == finding.key:
                 if not action.confirmed:
                     self.te.confirm(action)
                     self.te.advance()

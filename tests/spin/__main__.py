@@ -30,8 +30,8 @@ def check(model: str, switches: list[str], *, must_hold: bool) -> bool:
     name = " ".join([model, *switches])
     bounds = [] if must_hold else ["SHORT"]
     try:
-        # Only complete searches of the largest model take longer than optimizing does.
-        result = search(MODELS[model], [*switches, *bounds], optimize=must_hold and model == "merge")
+        # Only complete searches of the largest models take longer than optimizing does.
+        result = search(MODELS[model], [*switches, *bounds], optimize=must_hold and model in ("merge", "witness"))
     except VerifierError as error:
         print(f"FAILED {name}: {error}", flush=True)
         return False

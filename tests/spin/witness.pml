@@ -2,7 +2,8 @@
  *
  * Properties: every quorate partition has every acknowledged change. Some node always qualifies for the vote, and so
  * does the last node that ran alone with the voter. After a power loss of all hosts, either node qualifies if both had
- * stored the term. Both qualify for as long as nothing has changed, whoever has left.
+ * stored the term. Both qualify for as long as nothing has changed, whoever has left. A primary that runs alone with
+ * the voter excludes its peer without a disk write. If it then reboots, no node may qualify until both are members.
  *
  * As in merge.pml, the model follows one change, made by a client of node 0. Other changes may raise the term at any
  * time once they have begun, and may make any copy the newest of its term. Before that, only a departure raises it.
@@ -48,8 +49,11 @@ bool has_silent_node;          /* the other node is in the Totem membership, but
 
 byte voter_term, voter_disk;   /* they differ during a write */
 bool is_blank;                 /* the voter was reinstalled, and has stored no term since */
-byte unmet;                    /* bit set: the nodes whose term a blank voter has yet to learn */
+bool is_unmet;                 /* a blank voter has yet to learn the terms of both nodes */
 bool has_vote;
+byte writer = NOBODY;          /* this node runs a primary, alone with the voter */
+byte claim[2];                 /* the highest unwritten term that a CIB manager has reported as such a node */
+bool has_claimed;              /* some CIB manager has made such a claim */
 byte survivor = NOBODY;        /* the last partition with quorum consisted of this node and the voter */
 
 #define TERM(n) (memory[n] / 2)
@@ -63,11 +67,20 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 #define IS_QUORATE (HAS_BOTH_NODES || has_vote)
 
 /* The term that a node reports to the voter. */
-#ifdef WITHOUT_NODE_FIRST
-#define REPORTED KEPT_TERM(self)
+#ifdef WITHOUT_CLAIM
+#define CLAIMS(n) false
 #else
-#define REPORTED DISK_TERM(self)
+#define CLAIMS(n) (writer == n)
 #endif
+#define MAX(a, b) ((a) > (b) -> (a) : (b))
+#if defined(WITHOUT_NODE_FIRST)
+#define REPORT(n) KEPT_TERM(n)
+#elif defined(WITHOUT_PREVIOUS_TERM)
+#define REPORT(n) MAX(DISK_TERM(n), claim[n])
+#else
+#define REPORT(n) MAX(MAX(DISK_TERM(n), claim[n]), TERM(n) - 1)
+#endif
+#define REPORTED REPORT(self)
 
 /* The term that the voter takes from that report. It stays one behind an increment that only marks a departure. */
 #ifdef WITHOUT_IDLE_TERM
@@ -96,8 +109,10 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 #define VOTER_HAS_TERM(n) (voter_term == TERM(n))
 #elif defined(WITHOUT_EXACT_TERM)
 #define VOTER_HAS_TERM(n) (voter_disk >= TERM(n))
-#else
+#elif defined(WITHOUT_REQUIRED_TERM)
 #define VOTER_HAS_TERM(n) (voter_disk == TERM(n))
+#else
+#define VOTER_HAS_TERM(n) (voter_disk == TERM(n) && voter_term >= TERM(n))
 #endif
 #ifdef WITHOUT_SAME_COPY
 #define IS_UNRIVALLED(n) true
@@ -111,7 +126,8 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
                            VOTER_HAS_TERM(n) && IS_UNRIVALLED(n))
 
 #define WANTS_TERM(n) (TERM(n) < MAX_TERM && (is_changing || !HAS_BOTH_NODES))
-#define INCREMENT(n) ((WANTS_TERM(n) && (BOTH_STORE || VOTER_SUPPORTS(n))) << memory[n])
+#define IS_CLAIMED(n) (CLAIMS(n) && KEPT_TERM(n) == TERM(n) && !is_blank && VOTER_HAS_TERM(n))
+#define INCREMENT(n) ((WANTS_TERM(n) && (BOTH_STORE || VOTER_SUPPORTS(n) || IS_CLAIMED(n))) << memory[n])
 #define REACHABLE_COPIES(n) (IS_MEMBER(n) * (255 << (2 * TERM(n))))
 #define HAS_LEAD (TERM(0) >= base_term + LEAD)
 
@@ -131,6 +147,12 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 #define CAN_START(n) (DISK_TERM(n) >= voter_term)
 #define IS_CURRENT(n) (KEPT_TERM(n) >= voter_term)
 
+/* Nothing but a write to this node's disk is outstanding. */
+#define IS_AT_REST(n) (kept[n] == memory[n] && !((increments >> memory[n]) & 1) && voter_disk == voter_term && \
+                       voter_term >= REPORT(n))
+#define EXCLUDES_PEER(n) (writer != n || !IS_AT_REST(n) || !IS_CURRENT(PEER(n)) || KEPT_TERM(PEER(n)) == MAX_TERM)
+#define HIGHEST MAX(REPORT(0), REPORT(1))
+
 /* Whether either node must be able to start after a power loss. A shared CIB in memory is not enough. */
 #ifdef WITHOUT_EQUAL_DISKS
 #define ARE_LEVEL (memory[0] == memory[1])
@@ -138,8 +160,12 @@ byte survivor = NOBODY;        /* the last partition with quorum consisted of th
 #define ARE_LEVEL (memory[0] == memory[1] && DISK_TERM(0) == TERM(0) && DISK_TERM(1) == TERM(1))
 #endif
 
+/* A claim that the disk has reached is forgotten, which saves states. */
+#define CLAIM(n) (CLAIMS(n) -> (KEPT_TERM(n) > DISK_TERM(n)) * KEPT_TERM(n) : (claim[n] > DISK_TERM(n)) * claim[n])
+
 /* Cast the vote and send every increment as soon as the rules allow. An increment may arrive late or never. */
 inline react() {
+    claim[0] = CLAIM(0); claim[1] = CLAIM(1); has_claimed = has_claimed || claim[0] || claim[1];
     has_vote = has_vote || MAY_VOTE;
     survivor = (HAS_BOTH_NODES -> NOBODY : (has_vote -> IS_MEMBER(1) : survivor));
     increments = (increments & (REACHABLE_COPIES(0) | REACHABLE_COPIES(1))) | INCREMENT(0) | INCREMENT(1)
@@ -155,7 +181,7 @@ inline regroup() {
 }
 
 inline install_membership(hosts, silent) {
-    members = hosts; has_silent_node = silent;
+    members = hosts; has_silent_node = silent; writer = NOBODY;
 #ifdef WITHOUT_VOTE_EXPIRY
     has_vote = has_vote && HAS_VOTER;
 #else
@@ -184,7 +210,7 @@ active [2] proctype cib_manager() {
     }
     :: d_step {
         !IS_WAITING(self) && !IS_MEMBER(self) && !has_silent_node && kept[self] != disk[self] ->
-        memory[self] = disk[self]; kept[self] = disk[self];
+        memory[self] = disk[self]; kept[self] = disk[self]; claim[self] = 0;
         survivor = (survivor == self -> NOBODY : survivor);
         printf("node %d reboots without having stored its copy\n", self)
     }
@@ -202,8 +228,8 @@ active [2] proctype cib_manager() {
         printf("node %d copies its peer\n", self)
     }
     :: d_step {  /* The Totem membership, and thus the vote, outlives a CIB manager. */
-        !IS_WAITING(self) && memory[self] != kept[self] ->
-        memory[self] = kept[self];
+        !IS_WAITING(self) && (memory[self] != kept[self] || claim[self]) ->
+        memory[self] = kept[self]; claim[self] = 0;
         if
         :: IS_MEMBER(self) -> regroup()
         :: else
@@ -211,15 +237,16 @@ active [2] proctype cib_manager() {
         printf("the CIB manager of node %d restarts\n", self)
     }
     :: d_step {
-        IS_MEMBER(self) && HAS_VOTER && (FOLLOWED != voter_term || ((unmet >> self) & 1)) ->
-#ifdef WITHOUT_HIGHEST_TERM
-        voter_term = (is_blank || FOLLOWED > voter_term -> FOLLOWED : voter_term);
-#else
-        voter_term = (FOLLOWED > voter_term -> FOLLOWED : voter_term);
-#endif
-        unmet = unmet & ~(1 << self);
+        IS_MEMBER(self) && HAS_VOTER && !is_unmet && FOLLOWED > voter_term ->
+        voter_term = FOLLOWED;
         react();
         printf("the voter learns term %d from node %d\n", FOLLOWED, self)
+    }
+    :: d_step {
+        writer == NOBODY && members == ((1 << self) | VOTER) && !has_silent_node && has_vote && is_changing ->
+        writer = self;
+        react();
+        printf("a primary runs alone on node %d\n", self)
     }
     :: d_step { install_membership((1 << self) | VOTER, false); printf("membership of node %d and the voter\n", self) }
     :: d_step {
@@ -232,21 +259,38 @@ active [2] proctype cib_manager() {
 active proctype voter() {
     do
     :: d_step {
-        (is_blank -> unmet == 0 : voter_disk != voter_term) ->
+        (is_blank -> !is_unmet : voter_disk != voter_term) ->
         voter_disk = voter_term; is_blank = false;
         react();
         printf("the voter stores term %d\n", voter_disk)
     }
     :: d_step {
+        members == (NODES | VOTER) && is_unmet ->
+#ifdef WITHOUT_HIGHEST_TERM
+        voter_term = REPORT(0);
+#else
+        voter_term = HIGHEST;
+#endif
+        is_unmet = false;
+        printf("the voter meets both nodes, and takes term %d\n", voter_term)
+    }
+    :: d_step {
+        members == (NODES | VOTER) && has_claimed && voter_term > HIGHEST ->
+        voter_term = HIGHEST;
+        react();
+        printf("the voter lowers its term to %d\n", voter_term)
+    }
+    :: d_step {
         !HAS_VOTER ->
-        voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
+        survivor = (voter_disk > voter_term -> NOBODY : survivor);  /* it forgets that it has lowered its term */
+        voter_term = voter_disk; is_unmet = is_blank;
         printf("the voter restarts from its disk\n")
     }
     :: d_step {
         !HAS_VOTER ->
         voter_term = 0; voter_disk = 0; survivor = NOBODY; is_changing = true;  /* it takes the highest term */
 #ifndef WITHOUT_ABSTENTION
-        is_blank = true; unmet = NODES;
+        is_blank = true; is_unmet = true;
 #endif
         printf("the voter is reinstalled\n")
     }
@@ -262,10 +306,10 @@ active proctype network() {
     :: d_step {
         members == (NODES | VOTER) && ARE_LEVEL && change != held ->
         printf("all hosts lose power\n");
-        memory[0] = disk[0]; memory[1] = disk[1]; kept[0] = disk[0]; kept[1] = disk[1];
-        voter_term = voter_disk; unmet = (is_blank -> NODES : 0);
+        memory[0] = disk[0]; memory[1] = disk[1]; kept[0] = disk[0]; kept[1] = disk[1]; claim[0] = 0; claim[1] = 0;
+        voter_term = voter_disk; is_unmet = is_blank;
         install_membership(0, false);
-        assert(CAN_START(0) && CAN_START(1))
+        assert(has_claimed || (CAN_START(0) && CAN_START(1)))
     }
     od
 }
@@ -299,7 +343,8 @@ active proctype observer() {
     do
     :: d_step {  /* Spin interleaves this with every state. */
         assert(change != acknowledged || ((HAS_CHANGE(0) || !CAN_WIN(0)) && (HAS_CHANGE(1) || !CAN_WIN(1))));
-        assert(CAN_START(0) || CAN_START(1));
+        assert(has_claimed || CAN_START(0) || CAN_START(1));
+        assert(EXCLUDES_PEER(0) && EXCLUDES_PEER(1));
         assert(survivor == NOBODY || IS_CURRENT(survivor));
         assert(is_changing || (CAN_START(0) && CAN_START(1)));
         assert(has_vote || !HAS_VOTER || is_blank || !IS_MEMBER(0) || !IS_CURRENT(0) || HAS_BOTH_NODES)

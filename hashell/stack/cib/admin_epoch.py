@@ -17,12 +17,15 @@ from hashell.stack.wire.cib import messages
 #: A term is raised by one, and only once a majority has stored it. An absent node can therefore be one term ahead of
 #: a majority, through an increment that reached no other node, but never two.
 LEAD = 2
+#: Two nodes that are cut apart both commit, each by `LEAD` in every membership. The one that has fenced the other must
+#: outrank it all the same, because its replica is the one that continues.
+SURVIVOR_LEAD = 10
 _MEANT_FOR = "cib_term_for"
 #: The label of the receipts that allowed an increment. It is void where they belong to an earlier membership.
 ALLOWED_BY = "cib_term_receipts"
 
 
-def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
+def build_increment(version: CibVersion, fingerprint: str, step: int = 1) -> etree._Element:
     """Build a request that increments `admin_epoch` only on nodes whose CIB has the given version.
 
     `fingerprint` is a digest of the CIB's content. If it is not empty, a node's CIB must match it too. These conditions
@@ -31,7 +34,7 @@ def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
     request = messages.command(
         "cib_modify",
         section=f"/cib[@admin_epoch={version.admin_epoch} and @epoch={version.epoch}]",
-        data=etree.Element("cib", admin_epoch=str(version.admin_epoch + 1)),
+        data=etree.Element("cib", admin_epoch=str(version.admin_epoch + step)),
         options=CallOption.XPATH | CallOption.DISCARD_REPLY,
     )
     request.set(_MEANT_FOR, fingerprint)

@@ -137,11 +137,14 @@ class Commits:
             partition.ran_alone = True
         if partition.is_complete:
             self._is_term_due = False
-        if not (partition.is_quorate and partition.needs_witness):
-            return self._end_changes()
+        needs_voter = partition.is_quorate and partition.needs_witness
+        is_writing_alone = needs_voter and may_write_alone(self._get_cib(), partition.members)
+        effects = self.term_reports.handle_writing_alone(is_writing_alone=is_writing_alone)
+        if not needs_voter:
+            return effects + self._end_changes()
         # Also without a departure: this node may have started alone, and its peer may be one idle increment ahead.
         self._is_term_due = True
-        return self.record_change() if may_write_alone(self._get_cib(), partition.members) else []
+        return effects + self.record_change() if is_writing_alone else effects
 
     def outrank_departed(self, cib: etree._Element) -> list[Effect]:
         """Start an increment of `admin_epoch` if one is due because a node has left the cluster.
@@ -249,21 +252,24 @@ class Commits:
         if (own := poll.answers.get(self._node)) is None:
             return []
         tally, waits_for_all = WriteQuorum(self.partition, own, poll.answers), poll.age < _GRACE_SECONDS
+        step = 1
         if (change := poll.change) is not None:
             verdict = tally.judge_change(
                 change.term, needs_disk=change.needs_disk, has_tickets=bool(change.tickets), waits_for_all=waits_for_all
             )
             if change.patch is None:
                 verdict = self._judge_wait(tally, verdict, waits_for_all=waits_for_all)
+                if verdict in (Verdict.COMMITTED, Verdict.RAISE_TERM) and tally.survivor_step > 0:
+                    verdict, step = Verdict.RAISE_TERM, tally.survivor_step
         elif waits_for_all and len(poll.answers) < len(self.partition.members):
             verdict = Verdict.WAIT
         else:
-            verdict = tally.judge_departure()
+            verdict = tally.judge_departure(self.term_reports.claimed_term)
         match verdict:
             case Verdict.RAISE_TERM:
                 # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
-                increment = admin_epoch.build_increment(own.version, "" if tally.legacy else own.fingerprint)
-                self._requested_term = own.version.admin_epoch + 1
+                increment = admin_epoch.build_increment(own.version, "" if tally.legacy else own.fingerprint, step)
+                self._requested_term = own.version.admin_epoch + step
                 if not tally.legacy:
                     increment.set(admin_epoch.ALLOWED_BY, label)
                 return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]

@@ -52,8 +52,20 @@ class TermReports:
         self._terms: dict[int, int] = {}  # of the unfinished writes, by serial number
         self._latest = loaded
         self._is_changing = False
+        self._is_writing_alone = False
+        self._highest_claim = 0  # the highest kept term that was reported as if it were stored
         self._witness: WitnessState | None = None
         self._reported: ReportTerm | None = None
+
+    @property
+    def kept_term(self) -> int:
+        """The term with which a restarted CIB manager would continue."""
+        return self._stored_term if self._snapshot_term is None else self._snapshot_term
+
+    @property
+    def claimed_term(self) -> int | None:
+        """The term that counts as stored for a departure while a replica may write alone, or else None."""
+        return self.kept_term if self._is_writing_alone else None
 
     def start_write(self, serial: int, document: etree._Element) -> None:
         self._terms[serial], self._latest = CibVersion.of(document).admin_epoch, document
@@ -76,6 +88,16 @@ class TermReports:
         self._is_changing = is_changing
         return self._report()
 
+    def handle_writing_alone(self, *, is_writing_alone: bool) -> list[Effect]:
+        """Handle the start or end of a period in which a replica here may take writes that the absent node misses.
+
+        A failed disk does not stop those writes, so it must not keep the voter from excluding that node either.
+        """
+        if is_writing_alone == self._is_writing_alone:
+            return []
+        self._is_writing_alone = is_writing_alone
+        return self._report()
+
     def handle_witness(self, witness: WitnessState | None) -> list[Effect]:
         """Handle the voter's state, which is None in a cluster without one."""
         self._witness = witness
@@ -86,9 +108,12 @@ class TermReports:
             return []
         query = CibQuery(self._latest)
         is_waived = read_mode(query) is Mode.ANY_NODE and next(list_replicated(query), None) is None
-        term = ANY_TERM if is_waived else self._stored_term
-        kept_term = self._stored_term if self._snapshot_term is None else self._snapshot_term
-        report = ReportTerm(term, kept_term, self._is_changing)
+        if self._is_writing_alone:  # It lasts, or the voter would lower its term as soon as the peer is a member.
+            self._highest_claim = max(self._highest_claim, self.kept_term)
+        # A voter that is new or lowers its term must not fall two terms behind a copy that is only in memory.
+        previous_term = CibVersion.of(self._latest).admin_epoch - 1
+        term = ANY_TERM if is_waived else max(self._stored_term, self._highest_claim, previous_term)
+        report = ReportTerm(term, self.kept_term, self._is_changing)
         if report == self._reported and term == self._witness.own_term:
             return []
         self._reported = report

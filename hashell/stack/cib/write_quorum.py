@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from hashell.model.witness import WitnessState
-from hashell.stack.cib.admin_epoch import LEAD
+from hashell.stack.cib.admin_epoch import LEAD, SURVIVOR_LEAD
 from hashell.stack.cib.receipts import Receipt
 
 
@@ -111,7 +111,8 @@ class WriteQuorum:
         partition = self.partition
         if partition.witness is None or not partition.has_witness or len(self.matching) < len(partition.members):
             return False
-        return partition.witness.stored_term == self.own.version.admin_epoch
+        # A voter that has lowered its term is about to overwrite the stored one.
+        return partition.witness.stored_term == self.own.version.admin_epoch <= (partition.witness.required_term or 0)
 
     @property
     def may_raise_term(self) -> bool:
@@ -140,6 +141,13 @@ class WriteQuorum:
         A higher `admin_epoch` makes this CIB win over those of absent nodes when they return.
         """
         return self.own.version.admin_epoch - max(each.base_term for each in self.matching)
+
+    @property
+    def survivor_step(self) -> int:
+        """The amount by which one of two nodes must still raise the term before its replica continues alone."""
+        partition = self.partition
+        is_survivor = partition.has_authority and partition.configured == 2 and not partition.has_write_quorum
+        return max(0, SURVIVOR_LEAD - self.lead) if is_survivor else 0
 
     @property
     def is_outranked(self) -> bool:
@@ -195,11 +203,11 @@ class WriteQuorum:
             return Verdict.NOT_STORED if self.own.error else Verdict.WAIT
         return Verdict.WAIT if self.partition.is_quorate and not self.partition.is_settled else Verdict.PROVISIONAL
 
-    def judge_departure(self) -> Verdict:
+    def judge_departure(self, claimed_term: int | None = None) -> Verdict:
         """Decide whether `admin_epoch` must be raised further so that a departed node's CIB cannot win on rejoin.
 
         Return RAISE_TERM to increment it now, or WAIT if the peers must first catch up with this CIB. Return COMMITTED
-        if no further increment is needed or possible.
+        if no further increment is needed or possible. Beside the voter's receipt, `claimed_term` needs no disk.
         """
         partition, term = self.partition, self.own.version.admin_epoch
         is_idle = partition.needs_witness and not partition.is_changing
@@ -210,4 +218,5 @@ class WriteQuorum:
         if self.lead >= wanted or self.capable + partition.has_witness < self.needed:
             return Verdict.COMMITTED
         has_joined = all(each.version == self.own.version for each in self.matching)
-        return Verdict.RAISE_TERM if has_joined and self.may_raise_term else Verdict.WAIT
+        is_claimed = partition.needs_witness and claimed_term == term and self.has_voter_receipt
+        return Verdict.RAISE_TERM if has_joined and (self.may_raise_term or is_claimed) else Verdict.WAIT

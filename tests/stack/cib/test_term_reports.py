@@ -6,7 +6,8 @@ import pytest
 from lxml import etree
 
 from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
-from hashell.stack.cib.term_reports import may_write_alone
+from hashell.model.witness import WitnessState
+from hashell.stack.cib.term_reports import TermReports, may_write_alone
 
 
 def build_pairs(tag, **values):
@@ -64,3 +65,25 @@ def test_a_listed_standby_and_other_resources_may_not():
     assert not may_write_alone(build_cib(build_clone()), ["n1"])
     assert not may_write_alone(build_cib(build_clone(), "promote"), ["n2"])
     assert not may_write_alone(build_cib(build_primitive("IPaddr2")), ["n1"])
+
+
+def report_unwritten(*terms, is_writing_alone):
+    """Return the reports of a node whose disk stays at term 4, after these terms have reached its run directory."""
+    reports = TermReports(etree.Element("cib", admin_epoch="4"))
+    reports.handle_witness(WitnessState(3, 1, None, None))
+    reports.handle_writing_alone(is_writing_alone=is_writing_alone)
+    for serial, term in enumerate(terms):
+        reports.start_write(serial, etree.Element("cib", admin_epoch=str(term)))
+        reports.handle_snapshot(term)
+    return reports
+
+
+@pytest.mark.parametrize(("is_writing_alone", "term"), [(False, 5), (True, 6)])
+def test_only_a_primary_that_runs_alone_gives_the_voter_its_unwritten_term(is_writing_alone, term):
+    (report,) = report_unwritten(5, 6, is_writing_alone=is_writing_alone).handle_changing(is_changing=True)
+    assert (report.term, report.kept_term) == (term, 6)
+
+
+def test_that_term_outlasts_the_return_of_the_peer():
+    (report,) = report_unwritten(5, 6, is_writing_alone=True).handle_writing_alone(is_writing_alone=False)
+    assert report.term == 6

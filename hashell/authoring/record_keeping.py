@@ -33,7 +33,7 @@ class KeptRecords:
     def list_notes(self) -> Iterator[Diagnostic]:
         """Yield the messages that say what was kept and what was ignored."""
         # Every promotable clone has a list of current replicas, and no hand-written file does.
-        kept, ignored = ([each for each in found if not each.is_replica_list] for found in (self.kept, self.ignored))
+        kept, ignored = ([each for each in found if not each.is_kept_by_dc] for found in (self.kept, self.ignored))
         if kept:
             yield RecordsKept(message=f"kept what the cluster has recorded about the data: {_join(kept)}")
         if ignored:

@@ -103,7 +103,8 @@ def unlist_blank_nodes(cib: etree._Element, conf: CorosyncText, blank: Collectio
     changed = {}
     for pair in cib.iterfind(f"{SET_PATH.removeprefix('/cib/')}/nvpair"):
         value = pair.get("value", "")
-        if dropped := [node for node in split_nodes(value) if may_be_outdated or node in lost]:
+        dropped = [node for node in split_nodes(value) if may_be_outdated or node in lost]
+        if dropped and pair.get("name", "").startswith(PREFIX):
             changed[pair.get("name", "").removeprefix(PREFIX)] = shortened = _remove_nodes(value, dropped)
             pair.set("value", shortened)
     return changed

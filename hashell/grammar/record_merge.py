@@ -59,11 +59,11 @@ def merge_records(current: Element, wanted: Element, overrides: Collection[Recor
             result.kept.append(record)
     if any(record.is_replica_list for record in old.values()):
         restore_property("dc-version", current, result.root)  # another value would void the lists
-    known = {record.resource for record in reader.read(current).values() if not record.is_replica_list}
+    known = {record.resource for record in reader.read(current).values() if not record.is_kept_by_dc}
     for record in new.values():
         if record.key.kind == "ban" and has_equivalent(current, record):
             continue  # it is in force under another id, which this change may delete
-        if record.is_replica_list or record.resource in known or not _can_adopt(record, current, wanted):
+        if record.is_kept_by_dc or record.resource in known or not _can_adopt(record, current, wanted):
             _remove(record.element)
             result.ignored.append(record)
     return result

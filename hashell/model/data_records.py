@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 DRBD_BAN_PREFIX = "drbd-fence-by-"
 _SCORE_PREFIX = "master-"
+_DC_PREFIXES = (replica_list.PREFIX, replica_list.PRIMARY_PREFIX)
 #: Names that are records whatever else the CIB contains: those of pgsql, and of MariaDB, MySQL and Redis.
 _NAMED_AFTER_RESOURCE = re.compile(r"(.+)(?:-data-status|_REPL_INFO)")
 #: SAP HANA's agents name their records after the system id, and DB2's after the instance.
@@ -58,8 +59,12 @@ class Record(NamedTuple):
 
     @property
     def is_replica_list(self) -> bool:
-        """Whether the DC keeps this record, rather than an agent."""
         return self.key.kind == "property" and self.key.name.startswith(replica_list.PREFIX)
+
+    @property
+    def is_kept_by_dc(self) -> bool:
+        """Whether the DC keeps this record, rather than an agent."""
+        return self.key.kind == "property" and self.key.name.startswith(_DC_PREFIXES)
 
     def __str__(self) -> str:
         if self.key.kind == "ban":
@@ -98,8 +103,8 @@ class RecordReader:
         """
         if name.endswith(_AGENT_INPUTS) or NEWER_NAMES.get(name, name) in PROPERTIES:
             return ""
-        if name.startswith(replica_list.PREFIX):
-            return name.removeprefix(replica_list.PREFIX)
+        if prefix := next(filter(name.startswith, _DC_PREFIXES), ""):
+            return name.removeprefix(prefix)
         if name.startswith(_SCORE_PREFIX) and (scored := base_name(name[len(_SCORE_PREFIX) :])) in self._primitives:
             return scored
         if match := _NAMED_AFTER_RESOURCE.fullmatch(name):
@@ -196,10 +201,10 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
             is_lifted = successor is not None and (applying is None or applying[0] != record.resource)
             is_intact = not (is_lifted and replica_list.has_outdated_replica(before, record.resource))
         else:
-            is_intact = heir == record.resource
+            is_intact = heir == record.resource or record.is_kept_by_dc
         if not is_intact:
             overridden.append(record)
-    recorded = {record.resource for record in old.values() if not record.is_replica_list}
+    recorded = {record.resource for record in old.values() if not record.is_kept_by_dc}
     added = (record for key, record in new.items() if key not in old and key.kind != "ban")
     return overridden + [record for record in added if record.resource in recorded]
 

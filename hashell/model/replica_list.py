@@ -1,7 +1,7 @@
 """The CIB's lists of current replicas: for each clone with one primary, the nodes that may be promoted. No I/O.
 
-A list is a cluster property that is named after the clone's primitive, so it outlasts a renaming of the clone. See
-docs/internals/replicas.md.
+A list is a cluster property that is named after the clone's primitive, so it outlasts a renaming of the clone. A second
+property names the primary until the DC has seen it end. See docs/internals/replicas.md.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ DC_VERSION = f"3.0.0-{HASHELL_MARKER}.2"
 TRACK_REPLICAS = "track-replicas"
 SET_ID = "hashell-replicas"
 PREFIX = "current-replicas-"
+PRIMARY_PREFIX = "current-primary-"
 SET_PATH = f"/cib/configuration/crm_config/cluster_property_set[@id='{SET_ID}']"
 _NO_NODE = "-"  # the crm language has no empty property
 _PLAN_TAG = "replica_list"
@@ -30,12 +31,21 @@ _PLAN_TAG = "replica_list"
 
 def read_lists(cib: etree._Element) -> dict[str, str]:
     """Return each list by the id of its primitive, as node names separated by spaces. Void lists are omitted."""
+    return _read_pairs(cib, PREFIX)
+
+
+def read_primaries(cib: etree._Element) -> dict[str, str]:
+    """Return the node of each primary that no DC has seen end, by the id of its primitive."""
+    return _read_pairs(cib, PRIMARY_PREFIX)
+
+
+def _read_pairs(cib: etree._Element, prefix: str) -> dict[str, str]:
     pairs = cib.findall(f"configuration/crm_config/cluster_property_set[@id='{SET_ID}']/nvpair")
     version = cib.find("configuration/crm_config/*/nvpair[@name='dc-version']") if pairs else None
     if version is None or version.get("value") != DC_VERSION:
         return {}
     values = {pair.get("name", ""): pair.get("value", "") for pair in pairs}
-    return {name.removeprefix(PREFIX): value for name, value in values.items() if name.startswith(PREFIX)}
+    return {name.removeprefix(prefix): value for name, value in values.items() if name.startswith(prefix)}
 
 
 def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[str]] | None:
@@ -87,21 +97,21 @@ def split_nodes(value: str) -> list[str]:
     return [] if value == _NO_NODE else value.split()
 
 
-def build_pair(resource: str, value: str) -> etree._Element:
-    """Build a list's `<nvpair>`, with the id that the crm language would give it."""
-    return etree.Element("nvpair", id=f"{SET_ID}-{PREFIX}{resource}", name=f"{PREFIX}{resource}", value=value)
+def build_pair(name: str, value: str) -> etree._Element:
+    """Build a property's `<nvpair>`, with the id that the crm language would give it."""
+    return etree.Element("nvpair", id=f"{SET_ID}-{name}", name=name, value=value)
 
 
-def build_list(resource: str, value: str) -> etree._Element:
-    """Build the `<crm_config>` that adds a list when it is merged into the CIB."""
+def build_section(name: str, value: str) -> etree._Element:
+    """Build the `<crm_config>` that sets a property when it is merged into the CIB."""
     section = etree.Element("crm_config")
-    etree.SubElement(section, "cluster_property_set", id=SET_ID).append(build_pair(resource, value))
+    etree.SubElement(section, "cluster_property_set", id=SET_ID).append(build_pair(name, value))
     return section
 
 
-def build_path(resource: str, value: str) -> str:
-    """Return an XPath that matches a list only while it has this value."""
-    return f"{SET_PATH}/nvpair[@name={xpath_literal(PREFIX + resource)}][@value={xpath_literal(value)}]"
+def build_path(name: str, value: str) -> str:
+    """Return an XPath that matches a property only while it has this value."""
+    return f"{SET_PATH}/nvpair[@name={xpath_literal(name)}][@value={xpath_literal(value)}]"
 
 
 class ListPlan(NamedTuple):
@@ -121,6 +131,9 @@ class ListPlan(NamedTuple):
     needs_review: bool = False  #: the list may have to change again after the transition
     starts_with_primary: bool = False  #: the list names the node of the latest promotion first
     misplaced_score: tuple[str, ...] = ()  #: a node attribute's name, its value, any node to take it from, its new node
+    stored_primary: str = ""  #: the recorded primary in the scheduler's input
+    wanted_primary: str = ""  #: the recorded primary from the start of the transition
+    records_primary: bool = False  #: false if the agent itself knows which replica ran last
 
     def add_to(self, graph: etree._Element) -> None:
         etree.SubElement(graph, _PLAN_TAG, id=self.resource, plan=json.dumps(self._asdict()))

@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.client.host import Host
 from hashell.deploy.join_records import plan_first_term, plan_unlisting
 from hashell.model.data_records import find_holders
-from hashell.model.replica_list import DC_VERSION, build_list, read_lists
+from hashell.model.replica_list import DC_VERSION, PREFIX, build_section, read_lists
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.backup import _with_current_records
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -33,11 +33,11 @@ CIB = f"""<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epo
 @pytest.mark.parametrize(("listed", "holders"), [("node1 node2", ["node1"]), ("node2", []), ("node1", ["node1"])])
 def test_a_joining_node_leaves_the_list(hashell, tmp_path, monkeypatch, listed, holders):
     cib, path = etree.fromstring(CIB), tmp_path / "cib.xml"
-    cib.find("configuration/crm_config").extend(build_list("db", listed))
+    cib.find("configuration/crm_config").extend(build_section(f"{PREFIX}db", listed))
     path.write_bytes(etree.tostring(cib))
     monkeypatch.setenv("CIB_file", str(path))
     planned = etree.fromstring(CIB)  # before a failover shortened the list
-    planned.find("configuration/crm_config").extend(build_list("db", "node1 node2 node3"))
+    planned.find("configuration/crm_config").extend(build_section(f"{PREFIX}db", "node1 node2 node3"))
 
     def run(command):
         if command.startswith("cibadmin"):
@@ -66,7 +66,7 @@ def test_a_joining_voter_takes_the_term_of_a_quorate_cluster(tmp_path, has_quoru
 @pytest.mark.parametrize(("kept", "listed"), [(3, "node3 node1 node2"), (2, "node1 node2"), (1, "-")])
 def test_a_rebuild_trusts_no_list_that_reinstalled_nodes_may_have_shortened(tmp_path, kept, listed):
     old, cib, told = Saved(tmp_path), etree.fromstring(CIB), []
-    cib.find("configuration/crm_config").extend(build_list("db", "node3 node1 node2"))
+    cib.find("configuration/crm_config").extend(build_section(f"{PREFIX}db", "node3 node1 node2"))
     session = SimpleNamespace(tell=lambda *diagnostics: told.extend(diagnostics), confirm_risks=lambda risks: None)
 
     def store(host, document):

@@ -111,7 +111,7 @@ def test_lifting_a_list_is_an_override_only_if_it_bans_a_replica(site: Site, com
     site.load(f"primitive db ocf:pacemaker:Stateful\nclone dbs db meta promotable=true {meta}\n")
     site.load(f"property dc-version={DC_VERSION}\n")
     site.write(prop(SET_ID, f"{PREFIX}db", listed))
-    site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(build_pair("former", "node3")))
+    site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(build_pair(f"{PREFIX}former", "node3")))
     before = site.cib()
     if command.startswith("primitive"):
         site.run(OVERRIDE, "configure", "load", "update", "-", stdin=command)

@@ -69,6 +69,8 @@ class StepGenerator:
             self._draw_unfenceable_standby()
         elif REPLICATED in self._site.cloned and dice.random() < (0.4 if self._cluster.settings.replication else 0.1):
             self._draw_loss_of_data_holder()
+        elif REPLICATED in self._site.cloned and not self._cluster.settings.replication and dice.random() < 0.3:
+            self._draw_unstored_removal()
         elif GUEST in self._site.single and dice.random() < 0.1:
             self._draw_loss_during_migration()
         elif self._cluster.settings.fencing in ("hypervisor", "isolating") and dice.random() < 0.4:
@@ -156,6 +158,21 @@ class StepGenerator:
         self._draw_step(self._dice.choice(("standby", "ban", "dead_resource", *_LOSSES)), PAUSES)
         self._choices.focus = standbys
         self._draw_step("repaired_host", PAUSES)
+
+    def _draw_unstored_removal(self) -> None:
+        """Let a standby miss a write while the primary's disk has failed, and then restart the primary's host."""
+        self._spares = False
+        primaries = [node.name for node in self._cluster.nodes.values() if node.machine.replica.primary]
+        standbys = [name for name in self._cluster.holders(REPLICATED) if name not in primaries]
+        self._choices.focus = primaries
+        self._draw_step(self._dice.choice(("full_disk", "hung_disk")), _MOMENTS)
+        self._choices.focus = standbys
+        self._draw_step("dead_host", (0.0,))
+        self._draw_step("wait_for", PAUSES, event=["missed_write"])
+        self._choices.focus = primaries
+        self._draw_step("dead_host", PAUSES)
+        for _ in range(self._dice.choice((1, 2))):
+            self._draw_step("repaired_host", _MOMENTS)
 
     def _draw_loss_during_migration(self) -> None:
         """Hit the source or the target before the guest has been handed over."""

@@ -149,7 +149,7 @@ class RandomFaults:
         fault()
         voter.boot_later(self._pick.choice("seconds", self.durations))
 
-    @step("node", site=COMBINED, voters=1)
+    @step("node", site=COMBINED)
     def full_disk(self) -> None:
         """Fill a node's disk, and commit a change that it can only keep in memory."""
         if node := self._some_node():

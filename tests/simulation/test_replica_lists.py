@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.faults import FaultId
-from hashell.model.replica_list import SET_ID, read_lists
+from hashell.model.replica_list import PREFIX, read_lists
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
@@ -139,7 +139,7 @@ def test_a_refreshed_primary_stays_promoted_if_an_older_list_is_restored(start):
     run = start()
     run.perform("operation refresh subject=database node=n1 wait=20", "operation standby subject=n2 wait=15")
     assert not run.read_cib("n1").xpath("//lrm_rsc_op[@operation='promote']")
-    (pair,) = run.read_cib("n1").findall(f".//*[@id='{SET_ID}']/nvpair")
+    (pair,) = run.read_cib("n1").findall(f".//nvpair[@name='{PREFIX}{REPLICATED}']")
     run.cluster.configure(1, "crm_config", f'<nvpair id="{pair.get("id")}" value="n2"/>')
     assert run.cluster.net.run_until(lambda: run.read_list("n1") == "n2", 5.0)
     assert not run.cluster.net.run_until(lambda: not run.cluster.nodes[1].machine.replica.is_writable, 20.0)
@@ -255,7 +255,7 @@ def test_the_list_is_void_after_a_dc_that_does_not_maintain_it(start):
         node.power_off()
         stored = node.machine.disk.document
         stored.find(".//nvpair[@name='dc-version']").set("value", "3.0.0-hashell")
-        stored.find(f".//*[@id='{SET_ID}']/nvpair").set("value", "n2")
+        stored.find(f".//nvpair[@name='{PREFIX}{REPLICATED}']").set("value", "n2")
     for node in run.cluster.nodes.values():
         node.boot()
     assert run.wait_for_primary("n1") and run.read_list("n1") == "n1"

@@ -8,8 +8,9 @@
  * - those from a failure or a promotion until the DC has dealt with the standby, which needs no fencing
  * - all writes until the DC has dealt with a predecessor that does not maintain the list
  *
- * A committed list survives (merge.pml, witness.pml). Every DC knows the pending actions, and takes an instance for
- * stopped only if it is (actions.pml). docs/internals/models.md explains the WITHOUT_ switches.
+ * A committed list survives (merge.pml, witness.pml). One that only the primary's disk has failed to store survives
+ * until all nodes restart, and the primary is then a member again. Every DC knows the pending actions, and takes an
+ * instance for stopped only if it is (actions.pml). docs/internals/models.md explains the WITHOUT_ switches.
  */
 
 #define n _pid
@@ -23,6 +24,13 @@
 #define IS_LISTED(m) (list & ONLY(m))
 #define IS_ALLOWED(m) (list & (ONLY(m) | ABSENT))
 byte list = ABSENT, committed_list = ABSENT;
+bool is_unstored;  /* the primary writes alone although its disk lacks the list */
+
+/* The recorded primary. */
+#define NOBODY 2
+byte recorded = NOBODY, committed_recorded = NOBODY;
+bool has_restarted;  /* no node's history has a promotion */
+#define HAS_RETURNED (has_restarted && recorded != NOBODY && list == BOTH)
 
 /* The instances. */
 mtype = { stopped, standby, stopping, promoting, primary, demoting, self_promoted };
@@ -49,7 +57,7 @@ bool is_foreign;
 bool must_void;  /* it has replaced a foreign `dc-version`, but not yet deleted the list */
 
 #define HAS_PLAN (promotion[0] != idle || promotion[1] != idle || stop[0] != idle || stop[1] != idle)
-#define MAINTAINS (!is_foreign && !must_void)
+#define MAINTAINS (!is_foreign && !must_void && !HAS_RETURNED)
 #ifdef WITHOUT_STORED_VERSION
 #define FOREIGN_ACTS is_foreign
 #else
@@ -169,6 +177,9 @@ end:
         :: list == BOTH -> printf("the DC chooses node %d of two current replicas\n", n)
         :: else -> printf("the DC writes the list for node %d\n", n)
         fi;
+#ifndef WITHOUT_PRIMARY_RECORD
+        recorded = n;
+#endif
         write_and_await(PROMOTION_LIST, promotion[n]);
 #ifdef WITHOUT_PROMOTION_COMMIT
         promotion[n] = granted
@@ -176,7 +187,7 @@ end:
         }
     :: d_step { promotion[n] == granted ->
         printf("the DC promotes node %d\n", n); assert(!is_stale[n]); promotion[n] = idle; role[n] = promoting;
-        is_excused = is_excused || IS_LISTED(PEER) }
+        has_restarted = false; is_excused = is_excused || IS_LISTED(PEER) }
 
     /* A planned stop. A primary writes alone as soon as its standby has disconnected. */
     :: d_step { MAINTAINS && !HAS_PLAN && role[n] == standby && !STOP_NEEDS_REMOVAL ->
@@ -192,7 +203,11 @@ end:
 
     /* Upkeep depends on the recorded state, not on events, so a new DC completes it. */
     :: d_step { MAINTAINS && MUST_REMOVE(n) -> printf("the DC removes node %d\n", n); list = list & ~ONLY(n) }
-    :: d_step { MAINTAINS && MUST_ADOPT(n) -> printf("the DC lists the running primary %d\n", n); list = ONLY(n) }
+    :: d_step { MAINTAINS && MUST_ADOPT(n) -> printf("the DC lists the running primary %d\n", n); list = ONLY(n); recorded = n }
+    :: d_step { MAINTAINS && recorded == n && promotion[n] == idle && role[n] != promoting && role[n] != primary ->
+        printf("the DC records the end of primary %d\n", n); recorded = NOBODY }
+    :: d_step { HAS_RETURNED && recorded == n && !HAS_PLAN ->
+        printf("the DC lists only the returned primary %d\n", n); list = ONLY(n) }
 
     /* A return to the list. Without a primary, the agent cannot tell that a replica is stale, and gives it a score. */
     :: d_step { MAINTAINS && !IS_ALLOWED(n) && role[n] == standby && role[PEER] == primary && check[n] == idle ->
@@ -212,7 +227,7 @@ end:
 
     /* A DC that runs Pacemaker or an older release. */
     :: d_step { FOREIGN_ACTS && role[n] == standby && !MAY_BE_PRIMARY(PEER) ->
-        printf("the foreign DC promotes node %d\n", n); role[n] = promoting }
+        printf("the foreign DC promotes node %d\n", n); role[n] = promoting; has_restarted = false }
     :: d_step { FOREIGN_ACTS && role[n] == standby -> printf("the foreign DC stops node %d\n", n); role[n] = stopping }
     od
 }
@@ -225,13 +240,13 @@ inline drop_plans() {
 inline elect() {
     drop_plans(); must_void = false;
     if
-    :: list != committed_list ->
-        printf("the uncommitted changes are lost\n"); list = committed_list
+    :: (list != committed_list || recorded != committed_recorded) && !is_unstored ->
+        printf("the uncommitted changes are lost\n"); list = committed_list; recorded = committed_recorded
     :: skip
     fi;
     if
     :: printf("a foreign DC takes over\n");
-        is_foreign = true; list = list | FOREIGN; is_excused = true; is_stale[0] = false; is_stale[1] = false
+        is_unstored = false; is_foreign = true; list = list | FOREIGN; is_excused = true; is_stale[0] = false; is_stale[1] = false
     :: printf("a DC takes over\n");
         is_foreign = false;
 #if defined(WITHOUT_VOIDING)
@@ -241,25 +256,33 @@ inline elect() {
 #else
         list = (list & FOREIGN -> ABSENT : list)
 #endif
-    fi
+    fi;
+    recorded = (list & (ABSENT | FOREIGN) -> NOBODY : recorded)
 }
 
 active proctype cluster() {
     do
     :: d_step {
         printf("the list is committed\n");
-        committed_list = list;
+        committed_list = list; committed_recorded = recorded; is_unstored = false;
         COMMIT(promotion[0]); COMMIT(stop[0]);
         COMMIT(promotion[1]); COMMIT(stop[1]) }
     :: atomic { elect() }
     :: atomic {
         printf("all nodes lose power\n");
-        end_role(0, stopped); end_role(1, stopped); elect() }
+#ifndef WITHOUT_RETURNED_PRIMARY
+        has_restarted = true;
+#endif
+        is_unstored = false; end_role(0, stopped); end_role(1, stopped); elect() }
 #ifdef WITHOUT_ATOMIC_VOIDING
     :: d_step { must_void -> printf("the DC deletes the list\n"); must_void = false; list = ABSENT }
 #endif
     :: d_step { is_excused && MAINTAINS && list == committed_list && IS_SETTLED(0) && IS_SETTLED(1) ->
         printf("the DC has dealt with everything\n"); is_excused = false }
+    :: d_step { is_excused && MAINTAINS && committed_list == BOTH && (role[0] == primary || role[1] == primary) &&
+                IS_SETTLED(0) && IS_SETTLED(1) ->
+        printf("the DC has dealt with everything, but the primary's disk has failed\n");
+        is_excused = false; is_unstored = true }
     :: d_step {  /* Spin interleaves this with every state. */
         MAINTAINS ->
         assert((IS_ALLOWED(0) && !is_stale[0]) || (IS_ALLOWED(1) && !is_stale[1]));

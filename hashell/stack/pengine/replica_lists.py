@@ -23,6 +23,8 @@ _EXPECTS_PRIMARY = "starts-with(substring-after(substring-after(@transition-key,
 _IS_LATEST = "not(../lrm_rsc_op[@interval='0']/@call-id > @call-id)"
 #: A promotion, or the Promoted monitor, which the cluster starts again after a refresh has erased the promotion.
 _PROMOTION = f"{_HISTORY}/lrm_rsc_op[@operation='promote' or (@interval!='0' and {_EXPECTS_PRIMARY} and {_IS_LATEST})]"
+#: Any result from the time of a primary. A node's history has none after the node has restarted.
+_PRIMARY_RESULT = f"{_HISTORY}/lrm_rsc_op[@operation='promote' or @rc-code='8' or {_EXPECTS_PRIMARY}]"
 
 
 def is_tracked(clone: Resource) -> bool:
@@ -42,10 +44,30 @@ def list_primitives(clone: Resource) -> list[str]:
 
 
 def find_list(ws: WorkingSet, clone: Resource) -> tuple[str, str | None]:
-    """Return the primitive after which a clone's list is named, and the list, or None if there is none."""
+    """Return the primitive after which a clone's list is named, and the list, or None if there is none.
+
+    The list has no standby beside a primary that has returned.
+    """
     names = list_primitives(clone)
     name = next((name for name in names if name in ws.replica_lists), names[0] if names else "")
-    return name, ws.replica_lists.get(name)
+    listed = ws.replica_lists.get(name)
+    return name, ws.recorded_primaries[name] if _has_primary_returned(ws, clone, name) else listed
+
+
+def _has_primary_returned(ws: WorkingSet, clone: Resource, name: str) -> bool:
+    """Return whether the recorded primary is a listed member, and has ended without a DC with quorum seeing that.
+
+    It may have written alone, while its disk could not store the removal of a standby, or while it had no quorum. If
+    it stays away, the voter or the third node has that removal.
+    """
+    node = ws.find_node(ws.recorded_primaries[name]) if name in ws.recorded_primaries else None
+    if node is None or node.unclean or not (node.online or node.pending):
+        return False
+    if node.name not in ws.replica_lists.get(name, "").split() or _list_promoted(clone):
+        return False
+    if is_paf(clone) and paf_holds.find_last_primary(ws.cib, name) != node.name:
+        return False  # PAF's election is part of the promotion, and may not have confirmed that node.
+    return not ws.cib.xpath(_PRIMARY_RESULT, node=node.name, resource=name)
 
 
 def read_list(ws: WorkingSet, clone: Resource) -> list[str] | None:

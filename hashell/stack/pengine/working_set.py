@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from hashell.model.release import HASHELL_MARKER
-from hashell.model.replica_list import ListPlan, read_lists
+from hashell.model.replica_list import ListPlan, read_lists, read_primaries
 from hashell.stack.pengine.data_model import Action, Colocation, Handover, Location, Node, Ordering, Resource, Ticket
 from hashell.stack.pengine.enums import QuorumPolicy
 
@@ -57,6 +57,7 @@ class WorkingSet:
         self.next_action_id = 1
         self.steps: list[Step] = []  # the transition graph, in output order
         self.replica_lists = read_lists(cib)
+        self.recorded_primaries = read_primaries(cib)
         self.replica_plans: list[ListPlan] = []
         self.graph_recheck_by = 0  # value of recheck_by when graph building started
         self.assignment_version = 0  #: grows with every assignment and every change of the order of instances

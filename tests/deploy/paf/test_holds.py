@@ -13,7 +13,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from hashell.model.diagnostics import HashellError
 from hashell.model.release import VERSION
-from hashell.model.replica_list import DC_VERSION, build_list, read_lists
+from hashell.model.replica_list import DC_VERSION, PREFIX, build_section, read_lists
 from hashell.model.values.dates import from_epoch
 from hashell.operations.forced_promotion import force_promotion
 from hashell.shell.commands.resource.rebuild import _claim_promotion
@@ -44,7 +44,7 @@ def build(hashell, cib_file: Path):
             assert hashell("--accept-risk=outdated-replica", *words).code == 0
         let_run(cib_file, **{"db-server": "", "db-ip": ""})
         cib = etree.parse(cib_file).getroot()
-        cib.find("configuration/crm_config").extend(build_list("db-server", listed))
+        cib.find("configuration/crm_config").extend(build_section(f"{PREFIX}db-server", listed))
         etree.SubElement(cib.find("configuration/crm_config/*"), "nvpair", id="dc", name="dc-version", value=DC_VERSION)
         for entry, state in zip(cib.iterfind("status/node_state"), states.split(), strict=True):
             entry.find(".//lrm_rsc_op").attrib.update(RESULTS.get(state, {}))

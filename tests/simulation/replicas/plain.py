@@ -116,9 +116,10 @@ class Replica:
         return now > peer._busy_at + _IDLE_SECONDS or (is_lost and now > peer._blind_at + self._recording_time)
 
     def _is_working(self, host: Node) -> bool:
-        """Return whether a member runs its daemons, and can store a change."""
+        """Return whether a member runs its daemons, and can store a change. The primary's own disk excuses nothing."""
         has_daemons = host.id in self._world.voters or any(c.ctx.dc for c in self._world.controllers([host.id]))
-        return host.up and has_daemons and host.thaws_at <= self._world.now and host.machine.disk.blocked is None
+        can_store = host is self.node or host.machine.disk.blocked is None
+        return host.up and has_daemons and host.thaws_at <= self._world.now and can_store
 
     def crash(self) -> None:
         """End the server. Its disk keeps the data."""

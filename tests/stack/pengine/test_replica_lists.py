@@ -7,9 +7,10 @@ import re
 import pytest
 from lxml import etree
 
-from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
+from hashell.model.replica_list import DC_VERSION, PREFIX, PRIMARY_PREFIX, SET_ID, build_pair, read_primaries
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import Role, schedule
+from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.operations.test_commit import FENCING, Site, attributes, prop
 from tests.shell.runningcib import let_run
 
@@ -116,3 +117,28 @@ def test_why_names_a_command_if_no_node_is_listed(build):
     assert "resource force-promote dbs node2" in list_remedies(site)
     site.run("-y", "resource", "force-promote", "dbs", "node2")
     assert decide(site)[0]["node2"] == Role.PROMOTED
+
+
+def build_recorded(build, running, result, text=""):
+    """Write a CIB that names node2 as the primary, although node1 has the best score."""
+    site = build("node1 node2 node3", running, result, text)
+    pair = build_pair(f"{PRIMARY_PREFIX}db", "node2")
+    site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(pair))
+    return site
+
+
+def test_only_a_primary_that_has_returned_is_promoted(build):
+    roles, plan = decide(build_recorded(build, "node1 node2 node3", {}))
+    assert (roles["node2"], plan.wanted, plan.assigned) == (Role.PROMOTED, "node2", ("node2",))
+
+
+def test_an_older_record_does_not_count_beside_a_running_primary(build):
+    roles, plan = decide(build_recorded(build, "node1 node2 node3", PROMOTED))
+    assert (roles["node1"], plan.wanted) == (Role.PROMOTED, "node1 node2 node3")
+    assert plan.wanted_primary != "node2"
+
+
+def test_a_preview_does_not_take_a_stopped_primary_for_one_that_has_returned(build):
+    site = build("node1 node2", "node1 node2", PROMOTED, meta="target-role=Stopped")
+    site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(build_pair(f"{PRIMARY_PREFIX}db", "node1")))
+    assert read_primaries(site.cib()) and not read_primaries(cib_after_transition(site.cib()))

@@ -14,6 +14,7 @@ from typing import Final
 from lxml import etree
 
 from hashell.model.operation.possibly_active import UNREPORTED
+from hashell.model.replica_list import PRIMARY_PREFIX, SET_ID
 
 _NODE = re.compile(r"/node_state\[@id='([^']*)'\]")
 _ENTRY = re.compile(r"/cib/(?:status/node_state|configuration/nodes/node)\[@id='([^']*)'\]")
@@ -74,6 +75,8 @@ def _analyze_change(change: etree._Element, expected_down: Callable[[str], bool]
     tag = element.tag if element is not None else ""
     if operation == "move" and "/resources" not in path:
         return
+    if f"{SET_ID}-{PRIMARY_PREFIX}" in (path if element is None else element.get("id", "")):
+        return  # The transition itself records its primary.
     if "/cib/configuration" in path or (path == "/cib" and tag == "configuration"):
         yield AbortReason("Configuration change")
     elif "/tickets" in path or tag in ("tickets", "ticket_state"):

@@ -13,7 +13,16 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.faults import Fault, FaultId
 from hashell.model.operation.duplicates import Duplicate
-from hashell.model.replica_list import SET_PATH, ListPlan, build_list, build_pair, build_path, format_nodes
+from hashell.model.replica_list import (
+    PREFIX,
+    PRIMARY_PREFIX,
+    SET_PATH,
+    ListPlan,
+    build_pair,
+    build_path,
+    build_section,
+    format_nodes,
+)
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
 from hashell.stack.crmd.context import Context
@@ -31,6 +40,7 @@ class ReplicaKeeper:
     def __init__(self, context: Context) -> None:
         self._ctx = context
         self._values: dict[str, str | None] = {}  # by resource, including this DC's latest write
+        self._primaries: dict[str, str] = {}  # the recorded ones, likewise
         self._committed: dict[str, str] = {}
         self._uncommitted: set[str] = set()  # resources whose list this DC has changed
         self._blocked: list[str] = []  # resources whose promotion has failed to commit
@@ -45,11 +55,13 @@ class ReplicaKeeper:
     def start(self, graph: Transition, held: Collection[str]) -> None:
         """Make the changes that are due at the start of a transition. `held` names the nodes with a fencing hold."""
         self._values = {plan.resource: plan.stored for plan in graph.replica_plans}
+        self._primaries = {plan.resource: plan.stored_primary for plan in graph.replica_plans}
         self._behind.clear()
         promoted = [base_name(action.resource_id) for action in graph.actions.values() if action.task == "promote"]
         for plan in graph.replica_plans:
             if plan.resource in self._blocked and not any(name in promoted for name in plan.primitives):
                 self._unblock(plan.resource)
+            self._record_primary(plan.resource, plan.wanted_primary)
             if plan.wanted != plan.stored or plan.resource in self._uncommitted:
                 self._update(plan.resource, plan.wanted, graph)
             if plan.misplaced_score:
@@ -100,7 +112,10 @@ class ReplicaKeeper:
 
     def finish(self, graph: Transition) -> bool:
         """Add the replicas that have passed their checks, and return whether the lists need another transition."""
+        failed = {base_name(a.resource_id) for a in graph.actions.values() if a.task == "promote" and a.failed}
         for plan in graph.replica_plans:
+            if failed.intersection(plan.primitives):  # One that was never sent would look like a returned primary.
+                self._record_primary(plan.resource, "")
             checks = [graph.actions.get(number) for number in plan.checks]
             has_passed = all(action is not None and action.confirmed and not action.failed for action in checks)
             behind = {node for name, node in self._behind if name in plan.primitives}
@@ -121,6 +136,9 @@ class ReplicaKeeper:
         if node not in value.split():  # the list has changed since the scheduler ran
             release(False)
             return True
+        if plan.records_primary and value != node and self._primaries.get(plan.resource) != node:
+            self._record_primary(plan.resource, node)
+            self._committed.pop(plan.resource, None)
         if listed == value == self._committed.get(plan.resource):
             return False
         if not plan.needs_commit:
@@ -163,7 +181,7 @@ class ReplicaKeeper:
         self._ctx.await_commit(handle_reply)
 
     def _write(self, resource: str, value: str | None) -> None:
-        ctx, former = self._ctx, self._values.get(resource)
+        ctx, name, former = self._ctx, PREFIX + resource, self._values.get(resource)
         self._values[resource] = value
         self._committed.pop(resource, None)
         self._uncommitted.add(resource)
@@ -174,13 +192,22 @@ class ReplicaKeeper:
 
         ctx.log("notice", f"current replicas of {resource}: {'no longer tracked' if value is None else value}")
         if former is None:
-            ctx.cib("cib_modify", "crm_config", build_list(resource, value or ""), CallOption.CAN_CREATE, handle_reply)
+            ctx.cib("cib_modify", "crm_config", build_section(name, value or ""), CallOption.CAN_CREATE, handle_reply)
         elif value is None:
-            ctx.cib("cib_delete", build_path(resource, former), None, CallOption.XPATH)
+            ctx.cib("cib_delete", build_path(name, former), None, CallOption.XPATH)
             ctx.cib("cib_delete", f"{SET_PATH}[not(*)]", None, CallOption.XPATH)
         else:
-            update = build_pair(resource, value)
-            ctx.cib("cib_modify", build_path(resource, former), update, CallOption.XPATH, handle_reply)
+            update = build_pair(name, value)
+            ctx.cib("cib_modify", build_path(name, former), update, CallOption.XPATH, handle_reply)
+
+    def _record_primary(self, resource: str, node: str) -> None:
+        """Record the node of a primary, or with "" that it has ended."""
+        name, former = PRIMARY_PREFIX + resource, self._primaries.get(resource, "")
+        self._primaries[resource] = node
+        if node and node != former:
+            self._ctx.cib("cib_modify", "crm_config", build_section(name, node), CallOption.CAN_CREATE)
+        elif node != former:
+            self._ctx.cib("cib_delete", build_path(name, former), None, CallOption.XPATH)
 
     def _report_outdated(self, resource: str, nodes: tuple[str, ...]) -> None:
         ctx = self._ctx

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model import paf_holds
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
-from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel
+from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel, Role
 from hashell.stack.pengine.replica_lists import (
     find_healthy_node,
     find_list,
@@ -22,7 +23,7 @@ from hashell.stack.pengine.replica_lists import (
     list_outdated_primaries,
     list_primitives,
 )
-from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes
+from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Action, Node, Resource
@@ -49,7 +50,7 @@ def plan_replica_lists(ws: WorkingSet) -> None:
     tracked = {plan.resource for plan in ws.replica_plans}
     for name, value in ws.replica_lists.items() if may_change else ():
         if name not in tracked and _is_obsolete(ws, name, value):
-            ws.replica_plans.append(ListPlan(name, value, None))
+            ws.replica_plans.append(ListPlan(name, value, None, stored_primary=ws.recorded_primaries.get(name, "")))
 
 
 def _is_obsolete(ws: WorkingSet, name: str, value: str) -> bool:
@@ -91,7 +92,8 @@ class _Replicas:
 
     def __init__(self, ws: WorkingSet, clone: Resource) -> None:
         self._ws, self._clone = ws, clone
-        self._name, self._stored = find_list(ws, clone)
+        self._name, self._listed = find_list(ws, clone)
+        self._stored = ws.replica_lists.get(self._name)
         self._instances = {node: each for each in clone.children for node in location_nodes(each, ACTIVE)}
         self._primary = find_primary(ws, clone)
         self._is_primary_staying = self._primary is not None and not _has_action(self._primary, "demote", "stop")
@@ -102,9 +104,18 @@ class _Replicas:
         needs_commit = all(leaf.needs_fencing for leaf in clone.leaves()) or not self._ws.fencing_enabled
         plan = ListPlan(self._name, self._stored, self._stored, tuple(list_primitives(clone)))
         plan = plan._replace(assigned=assigned, needs_commit=needs_commit, needs_review=_has_action(clone, "promote"))
-        plan = plan._replace(starts_with_primary=is_paf(clone))
+        recorded = self._ws.recorded_primaries.get(self._name, "")
+        plan = plan._replace(starts_with_primary=is_paf(clone), stored_primary=recorded, wanted_primary=recorded)
+        plan = plan._replace(records_primary=not self._has_agent((*_SCORING_AGENTS, *_RECORDING_AGENTS)))
         if not may_change:
             return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
+        if self._listed == self._stored:
+            plan = plan._replace(wanted_primary=self._choose_record(recorded) if plan.records_primary else "")
+        else:
+            # After a refresh, the probe finds that the primary is still running, and its standbys stay listed.
+            is_probed = paf_holds.is_probed(self._ws.cib, self._name, recorded)
+            plan = plan._replace(wanted=recorded if is_probed else self._stored, needs_review=True)
+            plan = plan._replace(assigned=(recorded,))
         plan = plan._replace(outdated_primaries=tuple(node.name for node in list_outdated_primaries(self._ws, clone)))
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
             if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
@@ -132,6 +143,17 @@ class _Replicas:
                 relate(first, then, Rel.ORDERED)
         checks = tuple(action.id for action in (*standby_checks, *primary_checks))
         return plan._replace(candidates=tuple(node.name for node in candidates), checks=checks)
+
+    def _choose_record(self, recorded: str) -> str:
+        """Return the node to record as the primary, or "" if that primary has ended or is about to."""
+        if self._primary is not None and self._is_primary_staying:
+            return location_nodes(self._primary, ACTIVE)[0].name
+        if (node := self._ws.find_node(recorded) if recorded else None) is None:
+            return ""
+        instance = self._instances.get(node)
+        is_promoted = instance is not None and role_of(instance, True) == Role.PROMOTED
+        is_staying = instance is not None and is_promoted and not _has_action(instance, "demote", "stop")
+        return recorded if node.unclean or is_staying else ""
 
     def _list_remaining(self, primary: Node) -> list[str]:
         """Return the listed nodes that still follow the primary, with the primary's own."""
@@ -171,15 +193,15 @@ class _Replicas:
 
         The only listed node gets a score without an election, for which the agent would await an outdated replica.
         """
-        if self._stored is None or not self._has_agent(_ELECTING_AGENTS):
+        if self._listed is None or not self._has_agent(_ELECTING_AGENTS):
             return ()
         healthy = {node: each for node, each in self._instances.items() if find_healthy_node(each) is node}
         scores = {node.name: promotion_score(each, node)[0] for node, each in healthy.items()}
-        listed = [name for name in scores if name in self._stored.split()]
+        listed = [name for name in scores if name in self._listed.split()]
         elected = [name for name, score in scores.items() if score > 0]
-        is_only_candidate = listed == [self._stored] and scores[self._stored] <= 0
+        is_only_candidate = listed == [self._listed] and scores[self._listed] <= 0
         if is_only_candidate and not elected:
-            return f"master-{self._name}", _ELECTED_SCORE, "", self._stored
+            return f"master-{self._name}", _ELECTED_SCORE, "", self._listed
         if not (listed and elected) or set(listed) & set(elected):
             return ()
         return f"master-{self._name}", str(scores[elected[0]]), elected[0], listed[0]

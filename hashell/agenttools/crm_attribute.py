@@ -203,8 +203,10 @@ async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
 def _needs_rehearsal(given: argparse.Namespace) -> bool:
     """Return whether a call is a user's change that could have a hazard."""
     name = given.name or ""
-    if given.command == "query" or given.force or is_agent_call():
+    if given.command == "query" or is_agent_call():
         return False
+    if given.force:  # it accepts every hazard, but a default can make clones promotable, which may need wait_for_all
+        return bool(given.type == "rsc_defaults")
     if name.startswith("hana_"):  # SAP HANA's hooks record the state of the replication through sudo
         return False
     is_score = name.startswith("master-")

@@ -1,5 +1,7 @@
 """Refuses a tool's change that could lose data, run a resource twice or fence the wrong server.
 
+Like a commit, it also sets wait_for_all for a new replica that needs it.
+
 Resource agents and DRBD's handlers call the tools during a failover, so their calls are not checked at all. That is why
 everything else is imported late.
 """
@@ -15,11 +17,11 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.agenttools.cib_access import CibAccess, CopyClient, is_agent_call, query_all
+from hashell.agenttools.cib_access import CibAccess, CopyClient, is_agent_call, query_all, select_user
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.client.sources import LiveSource, Source
-from hashell.model.cib.document import Rc, copy_tree
+from hashell.model.cib.document import Rc, copy_tree, empty_cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.wire.cib.client import CibError
@@ -52,29 +54,36 @@ async def rehearse(
     *,
     always_forced: bool = False,
 ) -> CopyClient | None:
-    """Run `work` on a copy of the CIB, and raise HashellError if its result has a hazard that is not accepted.
+    """Run `work` on a copy of the CIB, and pass its result to `admit_change`. Raises HashellError.
 
-    Return the client of the copy, or None if nothing was checked. See `refuse_hazards` for `always_forced`.
+    Return the client of the copy, or None if no hazards were checked. See `_refuse_hazards` for `always_forced`.
     """
     if is_agent_call():
         return None
     try:
         before = await query_all(cib)
     except CibError as error:
-        if error.rc == Rc.EACCES:  # an ACL may allow creating an element although nothing is readable yet
-            return None
-        raise
-    copy = CopyClient(copy_tree(before))
+        if error.rc != Rc.EACCES:
+            raise
+        # An ACL may allow creating an element although nothing is readable yet.
+        await _protect_replicas(empty_cib(), (await _run_on_copy(empty_cib(), work)).cib, source, given)
+        return None
+    copy = await _run_on_copy(before, work)
+    await admit_change(before, copy.cib, source, given, always_forced=always_forced)
+    return copy
+
+
+async def _run_on_copy(cib: etree._Element, work: Callable[[CibAccess], Awaitable[object]]) -> CopyClient:
+    copy = CopyClient(copy_tree(cib))
     try:
         with contextlib.redirect_stdout(io.StringIO()):
             await work(copy)
     except (CibError, ToolError):
         pass  # the real request reports the error, after the steps that have succeeded here
-    await refuse_hazards(before, copy.cib, source, given, always_forced=always_forced)
     return copy
 
 
-async def refuse_hazards(
+async def admit_change(
     before: etree._Element,
     after: etree._Element,
     source: Source,
@@ -82,12 +91,35 @@ async def refuse_hazards(
     *,
     always_forced: bool = False,
 ) -> None:
+    """Prepare the cluster for a user's change of the CIB, which must follow. Raises HashellError to refuse it."""
+    await _refuse_hazards(before, after, source, given, always_forced=always_forced)
+    await _protect_replicas(before, after, source, given)  # last, because it changes the hosts
+
+
+async def _protect_replicas(
+    before: etree._Element, after: etree._Element, source: Source, given: argparse.Namespace
+) -> None:
+    """Set wait_for_all if a change adds a replicated resource that needs it. No option of a tool declines that."""
+    if not isinstance(source, LiveSource):
+        return
+    from hashell.deploy.corosync.stale_start import find_exposed_replicas
+
+    if found := find_exposed_replicas(before, after, source):
+        from hashell.agenttools.wait_for_all import turn_on
+
+        resources, conf = found
+        await asyncio.to_thread(turn_on, source, getattr(given, "user", "") or select_user(), conf, resources)
+
+
+async def _refuse_hazards(
+    before: etree._Element, after: etree._Element, source: Source, given: argparse.Namespace, *, always_forced: bool
+) -> None:
     """Raise HashellError if a change of the CIB has a hazard that the options `given` do not accept.
 
     `--force` accepts every hazard. A command that is `always_forced` does nothing without that option, so scripts pass
     it routinely, and only `--accept-risk` counts.
     """
-    if is_agent_call() or (given.force and not always_forced):
+    if given.force and not always_forced:
         return
     from hashell.operations.harm import refuse_risks
 

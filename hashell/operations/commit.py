@@ -195,7 +195,7 @@ def protect_replicas(context: Context, before: Element, after: Element) -> None:
     source = context.cluster().source
     if not isinstance(source, LiveSource):
         return
-    from hashell.operations.risks import find_exposed_replicas
+    from hashell.deploy.corosync.stale_start import find_exposed_replicas
 
     if found := find_exposed_replicas(before, after, source):
         from hashell.operations.wait_for_all import turn_on

@@ -14,13 +14,7 @@ from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
-from hashell.deploy.corosync.stale_start import (
-    DECLINE,
-    WAIT_FOR_ALL,
-    describe_stale_start,
-    list_trusting_replicas,
-    needs_option,
-)
+from hashell.deploy.corosync.stale_start import DECLINE, WAIT_FOR_ALL, describe_stale_start, find_exposed_replicas
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.cib.node_kinds import NodeKind, RemoteNode, has_remote_node_in_maintenance, remote_nodes
@@ -45,8 +39,6 @@ from hashell.operations.harm import Harm, Risk
 from hashell.operations.host_risks import find_host_risks
 from hashell.operations.node_loss import request_shutdown
 from hashell.operations.timing import find_timing_risks
-from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.simulation.cleanup import members, plan_after_cleanup
 from hashell.status.simulation.impact import format_name_list
@@ -117,20 +109,6 @@ def find_commit_risks(
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return risks
-
-
-def find_exposed_replicas(
-    before: _Element, after: _Element, source: LiveSource
-) -> tuple[list[str], CorosyncText] | None:
-    """Return the replicated resources that a change adds and the local corosync.conf, if these need wait_for_all."""
-    if not (replicated := list_trusting_replicas(after)):
-        return None
-    known = list_trusting_replicas(before)
-    if added := [name for name in replicated if name not in known]:
-        with suppress(OSError):  # a remote node has no such file
-            conf = CorosyncText(read_text(source.settings.corosync_conf))
-            return (added, conf) if needs_option(conf) else None
-    return None
 
 
 def _find_stale_starts(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:

@@ -44,8 +44,7 @@ def turn_on(context: Context, settings: NodeSettings, conf: CorosyncText, resour
     # A request from the network, or one for a user under ACLs, must reach no host's files.
     may_write = not (connection.is_local or connection.user) and (settings.embedded or not os.geteuid())
     try:
-        if may_write:
-            hosts = all_hosts(context.base_environ())
+        if may_write and (hosts := _list_own_hosts(context, settings)):
             with nullcontext() if settings.embedded else lock_node_list(context.tell, hosts, may_nest=True):
                 _set_everywhere(context, settings, all_hosts(context.base_environ()), resources)
         elif not conf.get(WAIT_FOR_ALL) or _awaits_reload(context, settings):
@@ -57,6 +56,20 @@ def turn_on(context: Context, settings: NodeSettings, conf: CorosyncText, resour
             f"{cause.remedy() or 'fix the cause'}; then repeat this change. {DECLINE.capitalize()}",
             reason="wait-for-all-required",
         ) from None
+
+
+def _list_own_hosts(context: Context, settings: NodeSettings) -> list[Host]:
+    """Return the hosts of the node's cluster, or none if the environment does not select that cluster.
+
+    HASHELL_SETTINGS can direct a bundled tool to a node of any embedded cluster.
+    """
+    try:
+        hosts = all_hosts(context.base_environ())
+    except HashellError:
+        if settings.embedded:
+            return []
+        raise
+    return hosts if any(host.settings.corosync_conf == settings.corosync_conf for host in hosts) else []
 
 
 def _set_everywhere(context: Context, settings: NodeSettings, hosts: Sequence[Host], resources: list[str]) -> None:

@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.agenttools.cib_access import CibAccess, is_agent_call, open_cib, select_source
 from hashell.agenttools.crm_resource.queries import locate
 from hashell.agenttools.errors import ToolError
-from hashell.agenttools.hazard_gate import refuse_hazards, rehearse
+from hashell.agenttools.hazard_gate import admit_change, rehearse
 from hashell.agenttools.output import Output
 from hashell.agenttools.value_guard import guard_edit
 from hashell.client.cluster import Cluster
@@ -61,7 +61,7 @@ async def perform_change(cluster: Cluster, cib: Cib, given: argparse.Namespace, 
                 before = await cluster.cib()
                 with contextlib.redirect_stderr(io.StringIO()):  # the real edit prints the notes
                     edit(trial := Cib(copy_tree(before)))
-                await refuse_hazards(before, trial.root, cluster.source, given)
+                await admit_change(before, trial.root, cluster.source, given)
             _, changed = await cluster.change(edit)
             if given.command == "set-parameter" and not given.element:
                 _add_settings(changed, given, out.add("resource-settings"))

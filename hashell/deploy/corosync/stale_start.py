@@ -7,6 +7,7 @@ Every change that first combines such a layout with such a replica sets wait_for
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Note, failed
@@ -14,11 +15,13 @@ from hashell.model.query import CibQuery
 from hashell.model.start_alone import list_replicated
 from hashell.model.values.scalars import integer
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.stack.limited_reads import read_text
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.host import Host
+    from hashell.client.sources import LiveSource
     from hashell.deploy.progress_events import ProgressCallback
     from hashell.stack.corosyncconf.editor import CorosyncEditor
 
@@ -55,6 +58,20 @@ def needs_option(conf: CorosyncText) -> bool:
     """Return whether replicas depend on an explicit wait_for_all in this layout, and the file does not decline it."""
     is_implied = integer(conf.value("quorum.two_node"), 0)
     return bool(integer(conf.value(WAIT_FOR_ALL), 1)) and not is_implied and _has_disjoint_quorums(conf)
+
+
+def find_exposed_replicas(
+    before: _Element, after: _Element, source: LiveSource
+) -> tuple[list[str], CorosyncText] | None:
+    """Return the replicated resources that a change adds and the local corosync.conf, if these need wait_for_all."""
+    if not (replicated := list_trusting_replicas(after)):
+        return None
+    known = list_trusting_replicas(before)
+    if added := [name for name in replicated if name not in known]:
+        with suppress(OSError):  # a remote node has no such file
+            conf = CorosyncText(read_text(source.settings.corosync_conf))
+            return (added, conf) if needs_option(conf) else None
+    return None
 
 
 def add_option(before: str, conf: CorosyncEditor, resources: Sequence[str]) -> bool:

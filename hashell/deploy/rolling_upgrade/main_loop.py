@@ -9,8 +9,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 
+from lxml import etree
+
 from hashell.client.cluster import Cluster
+from hashell.client.diagnostics import failed
 from hashell.client.host import Host, local_or_first, map_hosts
+from hashell.deploy.local_cluster import MEMBER_STATES
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.rolling_upgrade import node_modes, resume_state, stack_control
@@ -22,6 +26,9 @@ from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model import rolling_markers
 from hashell.model.diagnostics import HashellError
+from hashell.model.operation.possibly_active import has_joined, list_possibly_active
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import relies_on_reset
 from hashell.model.rolling_markers import RollingMarker
 
 
@@ -64,7 +71,53 @@ def _finish(
     work: NodeOperation,
 ) -> None:
     note(progress, f"{host.name}: resuming the interrupted migration or upgrade of this node first")
+    if stack_control.query_units(host).stack is stack_control.HASHELL and not work.is_done(host):
+        _check_peers(cluster, host)
     _change_node(progress, cluster, host, hosts, ordered, work)
+
+
+def _check_peers(cluster: MonitoredCluster, host: Host) -> None:
+    """Raise HashellError if the stop of a node may wait for nodes that are down, because it cannot be cancelled."""
+    try:
+        cib = cluster.ask(lambda one: one.cib())
+    except HashellError:  # the local node may be the one that needs the repair
+        return
+    if not _is_guarded_maintenance(cib):
+        return
+    peers = (node.get("uname", "") for node in cib.iterfind("configuration/nodes/node") if node.get("type") != "remote")
+    absent = " ".join(name for name in peers if name != host.name and cluster.node_state(name) not in MEMBER_STATES)
+    if absent:
+        raise failed(
+            f"cannot stop {host.name} in maintenance mode: {absent} would miss the stop, "
+            "and could start its resources a second time",
+            f"start or remove {absent} first",
+            reason="node-not-online",
+        )
+
+
+def _is_guarded_maintenance(cib: etree._Element) -> bool:
+    """Return whether a stop leaves resources running, and ends the watchdog or sbd on which fencing relies."""
+    query = CibQuery(cib)
+    return query.options().flag("maintenance-mode") and relies_on_reset(query)
+
+
+def _check_maintenance_may_end(cluster: MonitoredCluster) -> None:
+    """Raise HashellError if a node that was stopped in the operation's maintenance mode has not returned.
+
+    Its resources are still running. Pacemaker would count it as reset, and so would hashell if it ran Pacemaker.
+    """
+    cib = cluster.ask(lambda one: one.cib())
+    if not (rolling_markers.in_maintenance(cib) and _is_guarded_maintenance(cib)):
+        return
+    states = cib.iterfind("status/node_state[@expected='down']")
+    names = [state.get("uname", "") for state in states if not has_joined(state) and list_possibly_active(state)]
+    if names:
+        raise failed(
+            f"cannot end maintenance mode: {' '.join(names)} stopped with running resources, "
+            "which could start a second time",
+            f"start that node; or make sure that its host is off, then: node clearstate {names[0]}",
+            reason="node-not-online",
+        )
 
 
 def is_interrupted(cluster: MonitoredCluster, ordered: RollingJob) -> bool:
@@ -147,6 +200,7 @@ def abort(
             if host.name in marked and host.name != turn:
                 _revive(progress, cluster, host, None)
         cluster.settle()
+        _check_maintenance_may_end(cluster)
         cluster.ask(lambda one: one.change(node_modes.end_all))
         if ordered is not None and work is not None:
             note(progress, _describe_progress(hosts, ordered, work))
@@ -227,17 +281,29 @@ def _maintenance(progress: ProgressCallback, cluster: MonitoredCluster, ordered:
         cluster.settle()
         cluster.ask(lambda one: one.change(edit))
 
+    def end() -> None:
+        cluster.settle()  # until the CIB shows a stop or a return that has just happened
+        _check_maintenance_may_end(cluster)
+        change(node_modes.end_maintenance)
+        note(progress, "maintenance mode is off again")
+
     if not ordered.standby:
         change(partial(node_modes.set_maintenance, turn=RollingMarker("", ordered.work, ordered.by)))
         note(progress, "the cluster is in maintenance mode: resources keep running but are not recovered")
     elif cluster.ask(_is_left_in_maintenance):
-        change(node_modes.end_maintenance)
+        end()
+    if ordered.standby:
+        yield
+        return
     try:
         yield
-    finally:
-        if not ordered.standby:
-            change(node_modes.end_maintenance)
-            note(progress, "maintenance mode is off again")
+    except BaseException:
+        try:
+            end()
+        except HashellError as error:  # it must not hide the failure of the operation
+            warn(progress, error.diagnostics[0].text(), error.diagnostics[0].remedy())
+        raise
+    end()
 
 
 async def _is_left_in_maintenance(cluster: Cluster) -> bool:

@@ -59,6 +59,11 @@ def has_watchdog_fencing(query: CibQuery) -> bool:
     return read_watchdog_option_ms(query.options().sources()) > 0
 
 
+def relies_on_reset(query: CibQuery) -> bool:
+    """Return whether a node can count as fenced without any confirmation, by its watchdog or through an SBD disk."""
+    return has_watchdog_fencing(query) or any(device.agent in SBD_AGENTS for device in find_fence_devices(query))
+
+
 def find_watchdog_targets(query: CibQuery) -> frozenset[str] | None:
     """Return the lower-case node names to which a fence_watchdog device limits watchdog fencing, or None for all."""
     devices = [device for device in find_fence_devices(query) if device.agent == WATCHDOG_AGENT]

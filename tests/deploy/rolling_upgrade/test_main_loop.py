@@ -20,6 +20,7 @@ from hashell.deploy.rolling_upgrade.switch_stack import SwitchStack
 from hashell.deploy.setup_plan import execute_plan
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.rolling_markers import INSTALL, RollingMarker
+from hashell.model.text.xml_format import parse
 from tests.deploy.rolling_upgrade.world import NAMES, Watcher, World, machines
 
 
@@ -189,3 +190,83 @@ def test_node_that_was_rolled_back_does_not_count_as_interrupted(tmp_path: Path)
         call(world, tmp_path, "hashell", standby=False)
     begun = resume_state.read(machines(world, tmp_path)[0].settings)
     assert begun is not None and not main_loop.is_interrupted(Watcher(world), begun)
+
+
+_LEFT_RUNNING = """<node_state id="2" uname="node2" in_ccm="0" crmd="0" join="down" expected="{expected}"><lrm id="2">
+<lrm_resources><lrm_resource id="web" class="ocf" provider="heartbeat" type="Dummy"><lrm_rsc_op id="web_last_0"
+call-id="1" operation="start" rc-code="0" op-status="0" interval="0"/></lrm_resource></lrm_resources></lrm>
+</node_state>"""
+
+
+def build_world(fencing: str) -> World:
+    world = World()
+    if fencing == "watchdog":
+        node_modes.set_option(world.cib, "stonith-watchdog-timeout", "10s")
+    else:
+        world.cib.configuration.find("resources").append(parse(f'<primitive id="f" class="stonith" type="{fencing}"/>'))
+    return world
+
+
+def fail_on_node2(world: World, folder: Path, expected: str = "down") -> None:
+    """Run a migration in maintenance mode that leaves node2 stopped, with its resource still running."""
+
+    class Broken(SwitchStack):
+        def do(self, host, _tell):
+            world.active["node2"].clear()
+            world.cib.root.find("status").append(parse(_LEFT_RUNNING.format(expected=expected)))
+            self.undo(host)
+
+        def undo(self, host):
+            raise failed("no stack starts", reason="systemctl-failed")
+
+    job = RollingJob("hashell", ["node2"], standby=False)
+    with pytest.raises(HashellError) as raised:
+        main_loop.change_remaining_nodes(
+            lambda _: None, Watcher(world), machines(world, folder), job, Broken(STACKS["hashell"])
+        )
+    assert raised.value.diagnostics[0].stable_reason() == "systemctl-failed"
+
+
+@pytest.mark.parametrize(
+    ("fencing", "expected", "is_kept"),
+    [
+        ("watchdog", "down", True),
+        ("fence_sbd", "down", True),
+        ("fence_ipmilan", "down", False),
+        ("watchdog", "member", False),  # it has crashed, so its watchdog is still armed
+    ],
+)
+def test_failure_keeps_the_maintenance_only_if_the_stopped_node_could_count_as_reset(
+    tmp_path: Path, fencing: str, expected: str, is_kept: bool
+) -> None:
+    world = build_world(fencing)
+    fail_on_node2(world, tmp_path, expected)
+    assert world.maintenance == is_kept
+
+
+def test_abort_keeps_the_maintenance_until_the_stopped_node_is_confirmed_to_be_off(tmp_path: Path) -> None:
+    world = build_world("watchdog")
+    fail_on_node2(world, tmp_path)
+    world.refuses, hosts = "corosync", machines(world, tmp_path)
+    begun, work = resume_state.read(hosts[0].settings), SwitchStack(STACKS["hashell"])
+    with pytest.raises(HashellError):
+        main_loop.abort(lambda _: None, Watcher(world), hosts, begun, work)
+    assert world.maintenance
+    world.cib.root.find("status").clear()
+    main_loop.abort(lambda _: None, Watcher(world), hosts, begun, work)
+    assert not world.maintenance
+
+
+def test_resumed_restart_leaves_the_node_running_while_a_peer_would_miss_its_stop(tmp_path: Path) -> None:
+    world = build_world("watchdog")
+    world.active = {"node1": {"hashelld"}, "node2": {"hashelld"}, "node3": set()}
+    world.outdated = {"node2"}
+    node_modes.set_maintenance(world.cib, RollingMarker("", INSTALL, "node1"))
+    job, hosts = RollingJob(INSTALL, NAMES, standby=False, turn="node2"), machines(world, tmp_path)
+    with pytest.raises(HashellError) as raised:
+        main_loop.finish_interrupted(lambda _: None, Watcher(world), hosts, job, Restart())
+    assert raised.value.diagnostics[0].stable_reason() == "node-not-online"
+    assert world.runs("node2") and world.outdated
+    world.active["node3"].add("hashelld")
+    main_loop.finish_interrupted(lambda _: None, Watcher(world), hosts, job, Restart())
+    assert not world.outdated

@@ -5,12 +5,14 @@ The assertions read the machines, not the fencers' records.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import permutations
 
 import pytest
 
 from hashell.stack.supervisor import state_machine
 from tests.simulation.combined_scenario import CombinedScenario
+from tests.simulation.daemons import fencer
 from tests.simulation.script import COMBINED, Settings, Step
 
 
@@ -140,6 +142,21 @@ def test_stop_waits_for_a_crashed_peer_that_could_form_a_quorum_with_the_voter(i
     site.stop(site.home, 30)
     assert site.home.up
     assert ("crmd" in site.home.processes) == is_noticed
+    peer.boot()
+    site.net.run(40)
+    site.end_maintenance(peer)
+    site.assert_left_alone()
+
+
+def test_host_that_is_slow_to_shut_down_does_not_count_as_reset_for_a_peer_that_boots(monkeypatch):
+    survey = fencer.survey_stop
+    monkeypatch.setattr(fencer, "survey_stop", lambda *args, **more: replace(survey(*args, **more), is_waived=True))
+    site = Site(nodes=2, voters=1)
+    site.begin_maintenance()
+    (peer,) = site.peers
+    peer.power_off()
+    site.net.run(10)
+    site.stop(site.home, 30)
     peer.boot()
     site.net.run(40)
     site.end_maintenance(peer)

@@ -7,7 +7,8 @@ when this node and the informed ones have more than half of all votes: every quo
 The last nodes to stop have too few peers left. A fencer whose stop leaves no such majority therefore stores the
 withdrawals of the remaining nodes in advance, and acknowledges them unasked.
 
-Release 1.5.0 stores withdrawals in both ways, but acknowledges neither. Pacemaker ignores them.
+Release 1.5.0 stores withdrawals in both ways, but acknowledges neither. Pacemaker ignores them. A host's
+shutdown and a rolling operation do not wait for it, so their proof covers only the partitions without a Pacemaker node.
 See docs/internals/timing.md.
 """
 
@@ -131,7 +132,7 @@ class Withdrawal:
 
     def find_obstacle(self, survey: StopSurvey) -> str:
         """Return why a stop that begins now could not get its proof, or '' if it can or needs none."""
-        if not self._needs_proof(survey) or (survey.is_waived and self._is_quorate):
+        if not self._needs_proof(survey):
             return ""
         return self._explain(self._informed | self._list_reachable(), survey)
 
@@ -145,9 +146,6 @@ class Withdrawal:
     def find_missing(self, survey: StopSurvey) -> str:
         """Return why the watchdog must stay armed although the controller has exited, or ''."""
         if not self._needs_proof(survey):
-            return ""
-        is_hopeless = bool(self._explain(self._informed | self._list_reachable(), survey))
-        if is_hopeless and survey.is_waived and self._is_quorate:
             return ""
         return self._explain(self._informed, survey)
 
@@ -221,10 +219,14 @@ class Withdrawal:
     def _explain(self, informed: set[str], survey: StopSurvey) -> str:
         """Return why these informed nodes are no proof, or ''."""
         informed = informed | (self._silent & survey.stopped)
-        missing = sorted(self._fencing.nodes.keys() - informed - {self._local})
-        if pacemaker := self._fencing.list_pacemaker_nodes():
+        pacemaker = self._fencing.list_pacemaker_nodes()
+        if survey.is_waived and self._is_quorate:
+            # Pacemaker greets only when a node appears, which can be before this fencer has joined the group.
+            informed |= {*pacemaker, *(self._fencing.members - self._list_reachable())}
+        elif pacemaker:
             return _describe(pacemaker, "Pacemaker cannot be notified of such a stop")
-        if self._proves(informed) and not (survey.ignores_quorum and missing):
+        missing = sorted(self._fencing.nodes.keys() - informed - {self._local})
+        if self._is_enough(informed | {self._local}) and not (survey.ignores_quorum and missing):
             return ""
         return _describe(missing, "the stop lacks an acknowledgement")
 

@@ -74,7 +74,10 @@ def find_waiver(settings: NodeSettings) -> Path:
 
 
 async def is_waived(settings: NodeSettings) -> bool:
-    """Return whether a rolling operation restarts this node, or the host is shutting down with its resources."""
+    """Return whether this stop need not wait for Pacemaker nodes, which never acknowledge it.
+
+    That is so if a rolling operation restarts this node, or the host is shutting down with its resources.
+    """
     if find_waiver(settings).exists():
         return True
     with contextlib.suppress(OSError):

@@ -173,6 +173,35 @@ def test_pacemaker_peer_prevents_the_stop_except_for_a_migration():
     assert site.withdraw(replace(BUSY, is_waived=True))
 
 
+def test_host_shutdown_or_rolling_restart_needs_the_proof_from_hashell_peers():
+    site, survey = Site(extra_votes=2), replace(BUSY, is_waived=True)
+    assert site.may_begin(survey)
+    site.lose("n1")
+    assert not site.may_begin(survey)
+    assert not site.withdraw(survey)
+    site.start("n1")
+    assert site.withdraw(survey)
+
+
+def test_migration_needs_a_proof_for_the_partitions_without_pacemaker():
+    site, survey = Site(extra_votes=2, n1=[ACKNOWLEDGES, RESETS_IN]), replace(BUSY, is_waived=True)
+    assert site.may_begin(survey)
+    site.lose("n2")
+    assert not site.may_begin(survey)
+
+
+def test_migration_does_not_wait_for_pacemaker_peers_that_have_never_greeted():
+    site = Site()
+    site.alive = ["n3"]
+    site.cores["n3"] = core = Fencer("n3", {}, Process("n3-again"), 5000)
+    site.apply("n3", core.configure(OPTIONS, site.now) + core.withdrawal.set_votes(site.votes))
+    site.apply("n3", core.members(NAMES, NAMES, [], site.at()) + core.set_membership(NAMES, quorate=True))
+    assert not site.may_begin()
+    assert site.may_begin(replace(BUSY, is_waived=True))
+    assert site.withdraw(replace(BUSY, is_waived=True))
+    assert "n3" not in site.informed or not site.informed["n3"].is_proved
+
+
 def test_withdrawal_is_repeated_when_a_member_leaves_before_it_has_met_the_informed_peer():
     site = Site()
     site.stop("n1")

@@ -35,6 +35,7 @@ class WaitReason(StrEnum):
     QUORUM_GRACE = "quorum-grace"
     REBOOT = "reboot"
     REFUSAL = "refusal"
+    REMOTE_CONNECTION = "remote-connection"
     SCHEDULER = "scheduler"
     SHUTDOWN_REQUEST = "shutdown-request"
     TRANSITION_DELAY = "transition-delay"

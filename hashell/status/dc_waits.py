@@ -36,6 +36,7 @@ _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.QUORUM_GRACE: "the remaining nodes to return after a network outage",
     WaitReason.REBOOT: "{nodes} to boot, because an earlier fencing probably rebooted it after it had rejoined",
     WaitReason.REFUSAL: "{nodes} to accept {operation}, which its controller keeps refusing",
+    WaitReason.REMOTE_CONNECTION: "the connection to remote node {nodes}, as resources may be active there",
     WaitReason.SCHEDULER: "the scheduler to compute a transition",
     WaitReason.SHUTDOWN_REQUEST: "its own shutdown request to reach the CIB",
     WaitReason.TRANSITION_DELAY: "the delay between transitions to end",

@@ -55,6 +55,7 @@ class DcRole:
         for peer in self.ctx.peers.all():
             peer.was_down = False  # another DC may have let it join
         self.ctx.remotes.begin()
+        self.te.connection_rounds.reset()
         self.te.take_over(te_uuid)
         self.ctx.cib("cib_master")
         self.ctx.cib("cib_modify", "cib", etree.Element("cib", crm_feature_set=self.ctx.cluster_feature_set))

@@ -30,6 +30,7 @@ def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> It
     if ctx.is_dc:
         yield from _pipeline_waits(ctx, scheduling)
         yield from _action_waits(ctx, te)
+        yield from _connection_waits(ctx, te)
         yield from _interlock_waits(ctx, te)
 
 
@@ -79,6 +80,16 @@ def _action_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
             wait = _make_wait(ctx, WaitReason.ACTION, Expiry.FAIL, sent.period, [sent.node])
             blocks_all = is_aborted and sent.awaited and te.overlap.find_graph(sent.action) is None
             yield replace(wait, operation=sent.action.key, blocks_all=blocks_all)
+
+
+def _connection_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
+    """Yield a record of each slow remote connection that other resources wait for, although the DC may be idle."""
+    repeated = te.slow_remotes.find_repeated_starts(te.graph)
+    for sent in te.slow_remotes.list_stalled():
+        resources = _delayed_resources(te.graph, (action for action in repeated if action.resource_id == sent.resource))
+        if any(name != sent.resource for name in resources):
+            wait = _make_wait(ctx, WaitReason.REMOTE_CONNECTION, Expiry.FAIL, sent.period, [sent.resource])
+            yield replace(wait, operation=sent.action.key, resources=resources, blocks_all=False)
 
 
 def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:

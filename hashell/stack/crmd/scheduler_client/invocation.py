@@ -210,6 +210,7 @@ class Scheduling:
         self.te.slow_remotes.hide(cib)
         for correct in STATUS_PASSES:
             correct(self.ctx, cib)
+        self.te.connection_rounds.prepare_input(cib)
         record_duplicates(self.ctx, cib)
         self.fencing.resting = nodes_with_maintenance(cib)
         is_frozen = self.ctx.options.no_quorum_policy == "freeze"
@@ -241,6 +242,8 @@ class Scheduling:
             self._accept_decision(Decision(self._first, answer))
         elif answer is None:
             self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
+        elif not self.te.connection_rounds.review(answer):
+            self.invoke()
         elif (question := self.te.holds.dependency_input(answer)) is not None:
             self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
             self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))

@@ -23,6 +23,7 @@ from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.aging import Aging
 from hashell.stack.crmd.transition.backoff import Backoff
+from hashell.stack.crmd.transition.connection_rounds import ConnectionRounds
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.fencing_hold import FencingHold
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
@@ -85,6 +86,7 @@ class TransitionEngine:
         self._dismissed: dict[str, None] = {}
         self._remote_batch = RemoteBatch(context)
         self.slow_remotes = SlowRemotes(context, self.in_flight)
+        self.connection_rounds = ConnectionRounds(context)
         self.holds = Interlocks(context, self.in_flight)
         self.fencing_hold = FencingHold(context, self.in_flight, self._release)
         self.unreported = UnreportedOperations(context)
@@ -156,12 +158,13 @@ class TransitionEngine:
         """Return the seconds until the DC must rerun the scheduler even if no event occurs.
 
         This is normally the cluster recheck interval or the transition's `recheck-by` time. It is shorter if a slow
-        remote connection times out first, or if held actions or a fencing attempt are due earlier.
+        remote connection times out first, or if held actions or an attempt to connect or fence are due earlier.
         """
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
         timeouts = [max(0.0, deadline - self.ctx.now) for deadline in self.holds.list_deadlines()]
-        timeouts += (max(1.0, deadline - self.ctx.now) for deadline in self.slow_remotes.list_deadlines())
+        connections = (*self.slow_remotes.list_deadlines(), *self.connection_rounds.list_deadlines())
+        timeouts += (max(1.0, deadline - self.ctx.now) for deadline in connections)
         timeouts += [FENCING_RETRY] if self.fencing_retries else []
         return min((max(1.0, min(due, interval)) if interval else 86400.0, *timeouts))
 

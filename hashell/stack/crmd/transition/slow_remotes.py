@@ -75,16 +75,20 @@ class SlowRemotes:
             self._ctx.emit(SetTimer(TIMER, _STALL_TIMEOUT))
         return False
 
+    def list_stalled(self) -> list[SentAction]:
+        """Return the connection attempts that continue in the background."""
+        return self._list_starts(awaited=False)
+
     def list_deadlines(self) -> list[float]:
         """Return the deadlines of the remote node connection attempts that the DC has stopped waiting for.
 
         After its deadline, the start of the connection resource may be requested again.
         """
-        return [start.period.deadline for start in self._list_starts(awaited=False)]
+        return [start.period.deadline for start in self.list_stalled()]
 
     def find_repeated_starts(self, graph: Transition) -> list[Action]:
         """Return the actions that would start a remote connection whose previous, slow start has not finished."""
-        stalled = {start.resource for start in self._list_starts(awaited=False)}
+        stalled = {start.resource for start in self.list_stalled()}
         return [action for action in graph.actions.values() if action.connects and action.resource_id in stalled]
 
     def _is_empty(self, name: str) -> bool:
@@ -96,7 +100,7 @@ class SlowRemotes:
 
         If the remote node is known to run no resources, its connection also gets `target-role=Stopped`.
         """
-        for start in self._list_starts(awaited=False):
+        for start in self.list_stalled():
             name = start.resource
             histories = list(_histories(cib, name, start.node))
             if self._is_over(start, histories):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from enum import StrEnum
-from typing import Final
+from typing import Final, cast
 
 from lxml.etree import _Element as Element
 
@@ -106,12 +106,13 @@ def list_bundle_nodes(bundle: Element) -> Iterator[RemoteNode]:
         yield RemoteNode(f"{name}-{number}", NodeKind.BUNDLE, name)
 
 
-def has_remote_node_in_maintenance(cib: Element) -> bool:
-    """Return whether any remote node has a permanent or transient attribute that enables maintenance."""
+def has_remote_node_in_maintenance(cib: Element, name: str = "") -> bool:
+    """Return whether any remote node, or the named one, has an attribute that enables maintenance."""
     holders = (
-        "configuration/nodes/node[@type='remote']",
-        "status/node_state[@remote_node='true']/transient_attributes",
+        "configuration/nodes/node[@type='remote'][not($name) or @uname=$name]",
+        "status/node_state[@remote_node='true'][not($name) or @uname=$name]/transient_attributes",
     )
     query = CibQuery(cib)
-    found = (query.attributes(owner, "instance_attributes") for holder in holders for owner in cib.iterfind(holder))
+    owners = cast("list[Element]", cib.xpath("|".join(holders), name=name))
+    found = (query.attributes(owner, "instance_attributes") for owner in owners)
     return any(is_true(value) for attributes in found for value in attributes.possible("maintenance"))

@@ -21,6 +21,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.model.cib.node_kinds import has_remote_node_in_maintenance
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import has_failed, is_failure
 from hashell.model.query import CibQuery
@@ -83,12 +84,17 @@ class ConnectionRounds:
         self._unstopped = set(unstopped)
         if not self._attempts:
             return
+        # That analysis is cached by version, and would take these constraints for permanent ones.
+        self._ctx.input_preparer.analyse_configuration(cib)
         query = CibQuery(cib)
         for connection in query.primitives():
             name = connection.get("id", "")
             if (current := self._attempts.get(name)) is None:
                 continue
+            _forget_cleaned_hosts(cib, name, current.failures)
             needs_proof = self._needs_proof(query, connection)
+            if needs_proof and has_remote_node_in_maintenance(cib, name):
+                continue  # Its daemon may be stopped on purpose, while its resources run.
             if not needs_proof and (current.was_exhausted or self._is_empty(name)):
                 _exclude_node(cib, name)
                 # Nothing waits any more, and a change of host would move resources without stickiness. Only exclusive
@@ -184,6 +190,15 @@ def _read_attempt_limit(query: CibQuery, connection: etree._Element) -> int:
     if query.is_enabled("start-failure-is-fatal") or not 0 < threshold < INFINITY:
         return 1
     return threshold
+
+
+def _forget_cleaned_hosts(cib: etree._Element, name: str, failures: Counter[str]) -> None:
+    """Give each host new attempts whose history was erased, by a cleanup or because it reaches the node again."""
+    for host in list(failures):
+        state = _find_state(cib, host)
+        path = "lrm/*/lrm_resource[@id=$id]/lrm_rsc_op[@operation='start' or @operation='stop']"
+        if state is None or not state.xpath(path, id=name):
+            del failures[host]
 
 
 def _exclude_node(cib: etree._Element, name: str) -> None:

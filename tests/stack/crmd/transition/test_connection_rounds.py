@@ -6,6 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree
+from hashell.model.fencing_lease_policy import scheduler_input
 from hashell.model.wait_reasons import WaitReason
 from hashell.stack.crmd.controller import Controller
 from hashell.status.why.dc_waits import add_waits
@@ -13,7 +14,7 @@ from hashell.status.why.explanation import Explanation
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.remotes import RemoteMachine
-from tests.stack.crmd.remote.remotecluster import CONNECTION, DEVICE, SERVICE
+from tests.stack.crmd.remote.remotecluster import CONNECTION, DEVICE, SERVICE, cluster
 from tests.stack.crmd.remote.test_reaching import fenced
 
 _NOT_FATAL = {"start-failure-is-fatal": "false"}
@@ -107,6 +108,55 @@ def test_node_that_answers_the_last_host_is_not_fenced() -> None:
     remote.alive = True
     world.run(_ROUND)
     assert remote.links and not fenced(world)
+
+
+@pytest.mark.parametrize("options", [{}, _NOT_FATAL], ids=["default", "not_fatal"])
+def test_host_that_reaches_the_node_again_gets_another_attempt(options: dict[str, str]) -> None:
+    world, remote = _start_without_remote(options)
+    world.run(40)
+    (first,) = _list_attempts(world)
+    connect = world.remotes._connect
+
+    def connect_through_firewall(host, node, number):
+        if host.name == first:
+            connect(host, node, number)
+        else:
+            host.do(lambda core: core.remote_refused(node.name, number, "refused", False, world.now))
+
+    world.remotes._connect = connect_through_firewall  # type: ignore[method-assign]
+    remote.alive = True
+    world.run(2 * _ROUND)
+    assert remote.links and not fenced(world)
+
+
+def test_node_in_maintenance_is_not_fenced_while_its_daemon_is_stopped() -> None:
+    world, remote = cluster(connection=_RECONNECTING)
+    attributes = '<instance_attributes id="m"><nvpair id="mm" name="maintenance" value="true"/></instance_attributes>'
+    nodes = f'<nodes><node id="r1" uname="r1" type="remote">{attributes}</node></nodes>'
+    world.configure("configuration", f"<configuration>{nodes}</configuration>")
+    world.run(10)
+    remote.alive = False
+    world.remotes.daemon_dies(remote)
+    world.run(2 * _ROUND)
+    remote.alive = True
+    world.run(60)
+    assert remote.links and "d" in remote.active and not fenced(world)
+
+
+def test_lease_analysis_does_not_see_the_added_constraints(monkeypatch: pytest.MonkeyPatch) -> None:
+    analysed, find_coverage = [], scheduler_input.coverage_of
+
+    def record(cib: etree._Element):
+        analysed.append(len(cib.findall("configuration/constraints/*")))
+        return find_coverage(cib)
+
+    world, _ = _start_without_remote(_NOT_FATAL)
+    world.run_until(lambda: bool(world.holders("d")), _ROUND)
+    monkeypatch.setattr(scheduler_input, "coverage_of", record)
+    service = SERVICE.replace('"d', '"e')
+    world.configure("configuration", f"<configuration><resources>{service}</resources></configuration>")
+    world.run(10)
+    assert analysed and not any(analysed)
 
 
 def test_each_host_gets_the_attempts_of_a_finite_threshold() -> None:

@@ -150,7 +150,9 @@ def test_stop_waits_for_a_crashed_peer_that_could_form_a_quorum_with_the_voter(i
 
 def test_host_that_is_slow_to_shut_down_does_not_count_as_reset_for_a_peer_that_boots(monkeypatch):
     survey = fencer.survey_stop
-    monkeypatch.setattr(fencer, "survey_stop", lambda *args, **more: replace(survey(*args, **more), is_waived=True))
+    monkeypatch.setattr(
+        fencer, "survey_stop", lambda *args, **more: replace(survey(*args, **more), is_host_stopping=True)
+    )
     site = Site(nodes=2, voters=1)
     site.begin_maintenance()
     (peer,) = site.peers

@@ -23,7 +23,8 @@ class StopSurvey:
     staying: frozenset[str] = frozenset()  #: the online nodes that are not shutting down, in lower case
     stopped: frozenset[str] = frozenset()  #: the nodes that have completed a shutdown, likewise
     maintained: tuple[str, ...] = ()  #: the online nodes in maintenance, with or without resources
-    is_waived: bool = False  #: Pacemaker nodes need not acknowledge: a host shutdown or a rolling operation
+    is_rolling: bool = False  #: a rolling operation will start the node again
+    is_host_stopping: bool = False
 
 
 def survey_stop(cib: etree._Element, local: str, wall: float, *, is_complete: bool = True) -> StopSurvey:

@@ -217,7 +217,8 @@ class FencerDaemon(Daemon[Fencer]):
             while find_reason(survey) and time.monotonic() < deadline:
                 await asyncio.sleep(_ACKNOWLEDGE_POLL_SECONDS)
         if find_reason(survey):
-            survey = replace(survey, is_waived=await stop_proof.is_waived(self.settings))
+            is_rolling = stop_proof.find_waiver(self.settings).exists()
+            survey = replace(survey, is_rolling=is_rolling, is_host_stopping=await stop_proof.is_host_stopping())
         self._reply_to_stop(client, request, find_reason(survey))
 
     def _reply_to_stop(self, client: Client, request: Request, reason: str) -> None:

@@ -131,8 +131,11 @@ class Withdrawal:
     # --- the stop of this node
 
     def find_obstacle(self, survey: StopSurvey) -> str:
-        """Return why a stop that begins now could not get its proof, or '' if it can or needs none."""
-        if not self._needs_proof(survey):
+        """Return why a stop that begins now could not get its proof, or '' if it can or needs none.
+
+        A host's shutdown cannot be cancelled, so it stops the managed resources first, and awaits the proof afterwards.
+        """
+        if not self._needs_proof(survey) or (survey.is_host_stopping and self._is_quorate):
             return ""
         return self._explain(self._informed | self._list_reachable(), survey)
 
@@ -220,7 +223,7 @@ class Withdrawal:
         """Return why these informed nodes are no proof, or ''."""
         informed = informed | (self._silent & survey.stopped)
         pacemaker = self._fencing.list_pacemaker_nodes()
-        if survey.is_waived and self._is_quorate:
+        if (survey.is_rolling or survey.is_host_stopping) and self._is_quorate:
             # Pacemaker greets only when a node appears, which can be before this fencer has joined the group.
             informed |= {*pacemaker, *(self._fencing.members - self._list_reachable())}
         elif pacemaker:

@@ -73,13 +73,8 @@ def find_waiver(settings: NodeSettings) -> Path:
     return settings.run_dir / "rolling-stop"
 
 
-async def is_waived(settings: NodeSettings) -> bool:
-    """Return whether this stop need not wait for Pacemaker nodes, which never acknowledge it.
-
-    That is so if a rolling operation restarts this node, or the host is shutting down with its resources.
-    """
-    if find_waiver(settings).exists():
-        return True
+async def is_host_stopping() -> bool:
+    """Return whether systemd is shutting the host down."""
     with contextlib.suppress(OSError):
         systemctl = await asyncio.create_subprocess_exec(
             "systemctl", "is-system-running", stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.DEVNULL

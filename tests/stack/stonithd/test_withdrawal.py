@@ -107,7 +107,7 @@ def test_isolated_node_stops_if_nothing_depends_on_its_reset(survey):
     site.lose("n1")
     site.lose("n2")
     assert not site.may_begin()
-    assert not site.may_begin(replace(BUSY, is_waived=True))
+    assert not site.may_begin(replace(BUSY, is_rolling=True))
     assert site.may_begin(survey)
     assert site.withdraw(survey)
 
@@ -169,12 +169,12 @@ def test_pacemaker_peer_prevents_the_stop_except_for_a_migration():
     site = Site(n1=[ACKNOWLEDGES, RESETS_IN])
     assert not site.may_begin()
     assert not site.withdraw()
-    assert site.may_begin(replace(BUSY, is_waived=True))
-    assert site.withdraw(replace(BUSY, is_waived=True))
+    assert site.may_begin(replace(BUSY, is_rolling=True))
+    assert site.withdraw(replace(BUSY, is_rolling=True))
 
 
-def test_host_shutdown_or_rolling_restart_needs_the_proof_from_hashell_peers():
-    site, survey = Site(extra_votes=2), replace(BUSY, is_waived=True)
+def test_rolling_restart_needs_the_proof_from_hashell_peers():
+    site, survey = Site(extra_votes=2), replace(BUSY, is_rolling=True)
     assert site.may_begin(survey)
     site.lose("n1")
     assert not site.may_begin(survey)
@@ -183,8 +183,17 @@ def test_host_shutdown_or_rolling_restart_needs_the_proof_from_hashell_peers():
     assert site.withdraw(survey)
 
 
+def test_host_shutdown_begins_without_the_proof_but_does_not_end():
+    site, survey = Site(extra_votes=2), replace(BUSY, is_host_stopping=True)
+    site.lose("n1")
+    assert site.may_begin(survey)
+    assert not site.withdraw(survey)
+    site.start("n1")
+    assert site.withdraw(survey)
+
+
 def test_migration_needs_a_proof_for_the_partitions_without_pacemaker():
-    site, survey = Site(extra_votes=2, n1=[ACKNOWLEDGES, RESETS_IN]), replace(BUSY, is_waived=True)
+    site, survey = Site(extra_votes=2, n1=[ACKNOWLEDGES, RESETS_IN]), replace(BUSY, is_rolling=True)
     assert site.may_begin(survey)
     site.lose("n2")
     assert not site.may_begin(survey)
@@ -197,8 +206,8 @@ def test_migration_does_not_wait_for_pacemaker_peers_that_have_never_greeted():
     site.apply("n3", core.configure(OPTIONS, site.now) + core.withdrawal.set_votes(site.votes))
     site.apply("n3", core.members(NAMES, NAMES, [], site.at()) + core.set_membership(NAMES, quorate=True))
     assert not site.may_begin()
-    assert site.may_begin(replace(BUSY, is_waived=True))
-    assert site.withdraw(replace(BUSY, is_waived=True))
+    assert site.may_begin(replace(BUSY, is_rolling=True))
+    assert site.withdraw(replace(BUSY, is_rolling=True))
     assert "n3" not in site.informed or not site.informed["n3"].is_proved
 
 

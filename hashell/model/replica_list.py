@@ -1,7 +1,7 @@
 """The CIB's lists of current replicas: for each clone with one primary, the nodes that may be promoted. No I/O.
 
 A list is a cluster property that is named after the clone's primitive, so it outlasts a renaming of the clone. A second
-property names the primary until the DC has seen it end. See docs/internals/replicas.md.
+property names the primary until it has stopped in an orderly way. See docs/internals/replicas.md.
 """
 
 from __future__ import annotations
@@ -25,6 +25,8 @@ SET_ID = "hashell-replicas"
 PREFIX = "current-replicas-"
 PRIMARY_PREFIX = "current-primary-"
 SET_PATH = f"/cib/configuration/crm_config/cluster_property_set[@id='{SET_ID}']"
+#: The element in the status section that shows that a DC with quorum has maintained the lists without a gap.
+UPKEEP_TAG = "replica_upkeep"
 _NO_NODE = "-"  # the crm language has no empty property
 _PLAN_TAG = "replica_list"
 
@@ -35,7 +37,7 @@ def read_lists(cib: etree._Element) -> dict[str, str]:
 
 
 def read_primaries(cib: etree._Element) -> dict[str, str]:
-    """Return the node of each primary that no DC has seen end, by the id of its primitive."""
+    """Return the node of each primary that has not stopped in an orderly way, by the id of its primitive."""
     return _read_pairs(cib, PRIMARY_PREFIX)
 
 
@@ -134,6 +136,8 @@ class ListPlan(NamedTuple):
     stored_primary: str = ""  #: the recorded primary in the scheduler's input
     wanted_primary: str = ""  #: the recorded primary from the start of the transition
     records_primary: bool = False  #: false if the agent itself knows which replica ran last
+    has_upkeep: bool = False  #: the scheduler's input has the element `UPKEEP_TAG`
+    may_change: bool = True  #: false without quorum
 
     def add_to(self, graph: etree._Element) -> None:
         etree.SubElement(graph, _PLAN_TAG, id=self.resource, plan=json.dumps(self._asdict()))

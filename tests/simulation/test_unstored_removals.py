@@ -125,3 +125,64 @@ def test_edits_on_the_loser_of_a_fence_race_do_not_restore_its_list(start):
     run.perform("fault dead_host node=n2 wait=60")
     run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
     assert run.wait_for_primary("n2", 90.0)
+
+
+@pytest.mark.parametrize("layout", LAYOUTS[:2])
+def test_the_standby_stays_outdated_if_the_returned_primary_is_lost_before_its_probe(start, layout):
+    run = start(layout)
+    lose_primary_after_standby(run, "full_disk")
+    run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
+
+    def have_both_joined():
+        manager = run.cluster.nodes[2].processes.get("cib")
+        return manager and manager.ready and len(run.read_cib("n2").findall("status/*[@join='member']")) == 2
+
+    assert run.cluster.net.run_until(have_both_joined, 60.0)
+    run.perform("fault dead_host node=n1 wait=0")
+    assert not run.wait_for_primary("n2", 60.0)
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_the_standby_takes_over_from_a_primary_that_has_rebooted_without_being_fenced(start, layout):
+    run = start(layout)
+    run.cluster.power.failing = 1.0
+    run.perform("fault dead_host node=n1 wait=10", "fault repaired_host node=n1 wait=0")
+    run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
+    assert run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 90.0)
+
+
+def test_the_standby_takes_over_from_a_primary_that_has_died_in_maintenance(start):
+    run = start("nodes=2")
+    run.perform(
+        "operation maintenance-on subject=cluster wait=5", "fault dead_resource node=n1 resource=replica wait=1"
+    )
+    run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
+    run.perform("operation refresh subject=database node=n1 wait=20", "operation maintenance-off subject=cluster")
+    assert run.wait_for_primary("n2")
+
+
+def test_the_record_of_a_lost_primary_does_not_cost_it_the_vote(start):
+    run = start("nodes=2 voters=1")
+    run.perform("operation standby subject=n2 wait=15", "fault dead_host node=n1 wait=1000")
+    run.perform("fault dead_host node=n2 wait=2", "fault repaired_host node=n1 wait=0")
+    assert run.wait_for_primary("n1", 90.0)
+
+
+def test_a_primary_that_has_written_without_quorum_is_promoted_again(start):
+    run = start("nodes=2 voters=1 dropout-tolerance=20s")
+    run.cluster.power.failing = 1.0
+    run.perform("fault dead_host node=n2 wait=0")
+    run.cluster.voters[3].power_off()
+    run.cluster.net.run(120.0)
+    assert not run.cluster.holders(REPLICATED)
+    run.perform("fault repaired_host node=n2 wait=0")
+    run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
+    assert not run.wait_for_primary("n2", 60.0) and run.read_list("n2") == "n1"
+
+
+def test_the_standby_takes_over_if_the_cib_of_a_quickly_rebooted_primary_wins_the_merge(start):
+    run = start("nodes=3 dropout-tolerance=20s")
+    run.perform("fault dead_host node=n1 wait=0", "fault repaired_host node=n1 wait=0")
+    run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
+    run.cluster.net.run(3.0)
+    assert run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 90.0)

@@ -117,7 +117,7 @@ class Commits:
             partition.ran_alone = False
         # The group reports no change if only the voter leaves, although it may have supported another node since.
         if state is not None and (before is None or before.ring != state.ring):
-            partition.base_term = current_term + (self._requested_term > current_term)
+            partition.base_term = max(current_term, self._requested_term)
             return self._repeat_all()
         return [effect for label in list(self._polls) for effect in self._decide(label)]
 

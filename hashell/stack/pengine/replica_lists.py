@@ -9,7 +9,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from hashell.model import paf_holds
-from hashell.model.replica_list import TRACK_REPLICAS, split_nodes
+from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, split_nodes
 from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
@@ -23,8 +23,6 @@ _EXPECTS_PRIMARY = "starts-with(substring-after(substring-after(@transition-key,
 _IS_LATEST = "not(../lrm_rsc_op[@interval='0']/@call-id > @call-id)"
 #: A promotion, or the Promoted monitor, which the cluster starts again after a refresh has erased the promotion.
 _PROMOTION = f"{_HISTORY}/lrm_rsc_op[@operation='promote' or (@interval!='0' and {_EXPECTS_PRIMARY} and {_IS_LATEST})]"
-#: Any result from the time of a primary. A node's history has none after the node has restarted.
-_PRIMARY_RESULT = f"{_HISTORY}/lrm_rsc_op[@operation='promote' or @rc-code='8' or {_EXPECTS_PRIMARY}]"
 
 
 def is_tracked(clone: Resource) -> bool:
@@ -54,20 +52,26 @@ def find_list(ws: WorkingSet, clone: Resource) -> tuple[str, str | None]:
     return name, ws.recorded_primaries[name] if _has_primary_returned(ws, clone, name) else listed
 
 
+def has_upkeep(ws: WorkingSet) -> bool:
+    """Return whether the lists have been maintained since the last restart of all nodes or loss of quorum."""
+    return ws.cib.find(f"status/{UPKEEP_TAG}") is not None
+
+
 def _has_primary_returned(ws: WorkingSet, clone: Resource, name: str) -> bool:
-    """Return whether the recorded primary is a listed member, and has ended without a DC with quorum seeing that.
+    """Return whether the recorded primary's node is a listed member, after a gap in which that primary has ended.
 
     It may have written alone, while its disk could not store the removal of a standby, or while it had no quorum. If
     it stays away, the voter or the third node has that removal.
     """
     node = ws.find_node(ws.recorded_primaries[name]) if name in ws.recorded_primaries else None
-    if node is None or node.unclean or not (node.online or node.pending):
+    if node is None or node.unclean or not (node.online or node.pending) or has_upkeep(ws):
         return False
-    if node.name not in ws.replica_lists.get(name, "").split() or _list_promoted(clone):
+    if node.name not in ws.replica_lists.get(name, "").split() or any(map(find_healthy_node, _list_promoted(clone))):
         return False
-    if is_paf(clone) and paf_holds.find_last_primary(ws.cib, name) != node.name:
-        return False  # PAF's election is part of the promotion, and may not have confirmed that node.
-    return not ws.cib.xpath(_PRIMARY_RESULT, node=node.name, resource=name)
+    if ws.in_maintenance or node.maintenance or any(map(_is_unmanaged_on_purpose, clone.leaves())):
+        return False  # An administrator may have switched over, and some agents' probes do not show the role.
+    # PAF's election is part of the promotion, and may not have confirmed the recorded node.
+    return not is_paf(clone) or paf_holds.find_last_primary(ws.cib, name) == node.name
 
 
 def read_list(ws: WorkingSet, clone: Resource) -> list[str] | None:

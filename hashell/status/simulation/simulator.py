@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.replica_list import PRIMARY_PREFIX, SET_PATH, ListPlan
 from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.scalars import integer_of, scan_integer
 from hashell.stack.pengine import Schedule, collector_paused, new_working_set, run, unpack_cluster, upgrade
@@ -188,7 +187,6 @@ class Simulation:
         recorder = Recorder(self.cib, self.host_now.epoch(), new_nodes=bool(self.request.injections.up))
         executor = Executor(ws, self.result.graph, recorder, out, self.request.failures)
         complete = executor.run()
-        _forget_ended_primaries(self.cib, ws.replica_plans)
         out.end()
         started = len(out.lines) > 2
         texts: list[tuple[Callable[[str], None], str]] = [] if self.request.quiet else [(self.write, str(out))]
@@ -257,13 +255,6 @@ def simulate_transition(cib: _Element, now: DateTime, silent: Collection[str] | 
     simulation.decide()
     simulation.execute()
     return simulation
-
-
-def _forget_ended_primaries(cib: _Element, plans: Sequence[ListPlan]) -> None:
-    """Delete the records that the DC deletes, or a later transition would promote no node but the recorded one."""
-    ended = {PRIMARY_PREFIX + plan.resource for plan in plans if not plan.wanted_primary}
-    for pairs in cib.iterfind(SET_PATH.removeprefix("/cib/")):
-        pairs[:] = [pair for pair in pairs if pair.get("name") not in ended]
 
 
 def _score_heading(request: Request) -> str:

@@ -7,10 +7,9 @@ import re
 import pytest
 from lxml import etree
 
-from hashell.model.replica_list import DC_VERSION, PREFIX, PRIMARY_PREFIX, SET_ID, build_pair, read_primaries
+from hashell.model.replica_list import DC_VERSION, PREFIX, PRIMARY_PREFIX, SET_ID, UPKEEP_TAG, build_pair
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import Role, schedule
-from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.operations.test_commit import FENCING, Site, attributes, prop
 from tests.shell.runningcib import let_run
 
@@ -129,16 +128,23 @@ def build_recorded(build, running, result, text=""):
 
 def test_only_a_primary_that_has_returned_is_promoted(build):
     roles, plan = decide(build_recorded(build, "node1 node2 node3", {}))
-    assert (roles["node2"], plan.wanted, plan.assigned) == (Role.PROMOTED, "node2", ("node2",))
+    assert (roles["node2"], plan.wanted) == (Role.PROMOTED, "node2")
 
 
 def test_an_older_record_does_not_count_beside_a_running_primary(build):
     roles, plan = decide(build_recorded(build, "node1 node2 node3", PROMOTED))
     assert (roles["node1"], plan.wanted) == (Role.PROMOTED, "node1 node2 node3")
-    assert plan.wanted_primary != "node2"
 
 
-def test_a_preview_does_not_take_a_stopped_primary_for_one_that_has_returned(build):
-    site = build("node1 node2", "node1 node2", PROMOTED, meta="target-role=Stopped")
-    site.write(lambda cib: cib.root.find(f".//*[@id='{SET_ID}']").append(build_pair(f"{PRIMARY_PREFIX}db", "node1")))
-    assert read_primaries(site.cib()) and not read_primaries(cib_after_transition(site.cib()))
+@pytest.mark.parametrize("text", ["property maintenance-mode=true", "rsc_defaults is-managed=false"])
+def test_the_record_does_not_count_while_an_administrator_is_in_charge(build, text):
+    assert decide(build_recorded(build, "node1 node2 node3", {}, text))[1].wanted == "node1 node2 node3"
+
+
+def test_the_record_does_not_count_without_a_gap_in_the_upkeep(build, cib_file):
+    site = build_recorded(build, "node1 node2 node3", {})
+    cib = site.cib()
+    etree.SubElement(cib.find("status"), UPKEEP_TAG)
+    cib_file.write_bytes(etree.tostring(cib))
+    roles, plan = decide(site)
+    assert (roles["node1"], plan.wanted) == (Role.PROMOTED, "node1 node2 node3")

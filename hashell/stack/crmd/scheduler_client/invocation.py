@@ -211,6 +211,7 @@ class Scheduling:
         for correct in STATUS_PASSES:
             correct(self.ctx, cib)
         self.te.connection_rounds.prepare_input(cib)
+        self.te.replicas.prepare_input(cib)
         record_duplicates(self.ctx, cib)
         self.fencing.resting = nodes_with_maintenance(cib)
         is_frozen = self.ctx.options.no_quorum_policy == "freeze"

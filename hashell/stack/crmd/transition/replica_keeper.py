@@ -17,6 +17,7 @@ from hashell.model.replica_list import (
     PREFIX,
     PRIMARY_PREFIX,
     SET_PATH,
+    UPKEEP_TAG,
     ListPlan,
     build_pair,
     build_path,
@@ -41,6 +42,7 @@ class ReplicaKeeper:
         self._ctx = context
         self._values: dict[str, str | None] = {}  # by resource, including this DC's latest write
         self._primaries: dict[str, str] = {}  # the recorded ones, likewise
+        self._has_upkeep = False
         self._committed: dict[str, str] = {}
         self._uncommitted: set[str] = set()  # resources whose list this DC has changed
         self._blocked: list[str] = []  # resources whose promotion has failed to commit
@@ -49,6 +51,7 @@ class ReplicaKeeper:
     def stop(self) -> None:
         """Forget everything, because this node is no longer the DC."""
         self._values, self._committed, self._uncommitted = {}, {}, set()
+        self._has_upkeep = False
         for resource in list(self._blocked):
             self._unblock(resource)
 
@@ -61,14 +64,40 @@ class ReplicaKeeper:
         for plan in graph.replica_plans:
             if plan.resource in self._blocked and not any(name in promoted for name in plan.primitives):
                 self._unblock(plan.resource)
-            self._record_primary(plan.resource, plan.wanted_primary)
+            if plan.wanted is None:  # first, so that the set is empty after the deletion of the list
+                self._record_primary(plan.resource, plan.wanted_primary)
             if plan.wanted != plan.stored or plan.resource in self._uncommitted:
                 self._update(plan.resource, plan.wanted, graph)
+            self._record_primary(plan.resource, plan.wanted_primary)
             if plan.misplaced_score:
                 self._move_score(*plan.misplaced_score)
             if plan.outdated_primaries:
                 self._report_outdated(plan.resource, tuple(plan.outdated_primaries))
+        self._record_upkeep(graph)
         self.remove_lost(graph, held)
+
+    def prepare_input(self, cib: etree._Element) -> None:
+        """Restore the mark of this DC's upkeep, also in a scheduler input, if a joining node's CIB has replaced it."""
+        status = cib.find("status")
+        if self._has_upkeep and status is not None and status.find(UPKEEP_TAG) is None:
+            etree.SubElement(status, UPKEEP_TAG, id=UPKEEP_TAG)
+            self._write_upkeep()
+
+    def _record_upkeep(self, graph: Transition) -> None:
+        """Mark the lists as maintained, now that they allow for any gap, or begin a gap if there is no quorum."""
+        plan = next((plan for plan in graph.replica_plans if plan.records_primary), None)
+        self._has_upkeep = plan is not None and plan.may_change
+        if plan is None or plan.has_upkeep == self._has_upkeep:
+            return
+        if self._has_upkeep:
+            self._write_upkeep()
+        else:
+            self._ctx.cib("cib_delete", f"/cib/status/{UPKEEP_TAG}", None, CallOption.XPATH)
+
+    def _write_upkeep(self) -> None:
+        status = etree.Element("status")
+        etree.SubElement(status, UPKEEP_TAG, id=UPKEEP_TAG)
+        self._ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE)
 
     def remove_lost(self, graph: Transition, held: Collection[str]) -> None:
         """Remove the lost standbys whose fencing is not `held`.
@@ -112,10 +141,7 @@ class ReplicaKeeper:
 
     def finish(self, graph: Transition) -> bool:
         """Add the replicas that have passed their checks, and return whether the lists need another transition."""
-        failed = {base_name(a.resource_id) for a in graph.actions.values() if a.task == "promote" and a.failed}
         for plan in graph.replica_plans:
-            if failed.intersection(plan.primitives):  # One that was never sent would look like a returned primary.
-                self._record_primary(plan.resource, "")
             checks = [graph.actions.get(number) for number in plan.checks]
             has_passed = all(action is not None and action.confirmed and not action.failed for action in checks)
             behind = {node for name, node in self._behind if name in plan.primitives}

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model import paf_holds
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes
 from hashell.stack.pengine.assign.promotable import promotion_score
@@ -17,6 +16,7 @@ from hashell.stack.pengine.replica_lists import (
     find_healthy_node,
     find_list,
     find_primary,
+    has_upkeep,
     is_paf,
     is_tracked,
     is_withheld,
@@ -106,16 +106,11 @@ class _Replicas:
         plan = plan._replace(assigned=assigned, needs_commit=needs_commit, needs_review=_has_action(clone, "promote"))
         recorded = self._ws.recorded_primaries.get(self._name, "")
         plan = plan._replace(starts_with_primary=is_paf(clone), stored_primary=recorded, wanted_primary=recorded)
-        plan = plan._replace(records_primary=not self._has_agent((*_SCORING_AGENTS, *_RECORDING_AGENTS)))
+        knows_latest = self._has_agent((*_SCORING_AGENTS, *_RECORDING_AGENTS, *_ELECTING_AGENTS))
+        plan = plan._replace(records_primary=not knows_latest, has_upkeep=has_upkeep(self._ws), may_change=may_change)
         if not may_change:
             return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
-        if self._listed == self._stored:
-            plan = plan._replace(wanted_primary=self._choose_record(recorded) if plan.records_primary else "")
-        else:
-            # After a refresh, the probe finds that the primary is still running, and its standbys stay listed.
-            is_probed = paf_holds.is_probed(self._ws.cib, self._name, recorded)
-            plan = plan._replace(wanted=recorded if is_probed else self._stored, needs_review=True)
-            plan = plan._replace(assigned=(recorded,))
+        plan = plan._replace(wanted=self._listed, wanted_primary="" if knows_latest else self._choose_record(recorded))
         plan = plan._replace(outdated_primaries=tuple(node.name for node in list_outdated_primaries(self._ws, clone)))
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
             if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
@@ -145,15 +140,20 @@ class _Replicas:
         return plan._replace(candidates=tuple(node.name for node in candidates), checks=checks)
 
     def _choose_record(self, recorded: str) -> str:
-        """Return the node to record as the primary, or "" if that primary has ended or is about to."""
+        """Return the node to record as the primary, or "" if the clone is going to have none although that node runs.
+
+        Deleting the record of an absent node would be a change for which the voter excludes it.
+        """
         if self._primary is not None and self._is_primary_staying:
             return location_nodes(self._primary, ACTIVE)[0].name
         if (node := self._ws.find_node(recorded) if recorded else None) is None:
             return ""
+        if node.unclean or not node.online or _has_action(self._clone, "promote"):
+            return recorded
         instance = self._instances.get(node)
-        is_promoted = instance is not None and role_of(instance, True) == Role.PROMOTED
-        is_staying = instance is not None and is_promoted and not _has_action(instance, "demote", "stop")
-        return recorded if node.unclean or is_staying else ""
+        if instance is None or role_of(instance, True) != Role.PROMOTED or _has_action(instance, "demote", "stop"):
+            return ""
+        return recorded
 
     def _list_remaining(self, primary: Node) -> list[str]:
         """Return the listed nodes that still follow the primary, with the primary's own."""
@@ -193,15 +193,15 @@ class _Replicas:
 
         The only listed node gets a score without an election, for which the agent would await an outdated replica.
         """
-        if self._listed is None or not self._has_agent(_ELECTING_AGENTS):
+        if self._stored is None or not self._has_agent(_ELECTING_AGENTS):
             return ()
         healthy = {node: each for node, each in self._instances.items() if find_healthy_node(each) is node}
         scores = {node.name: promotion_score(each, node)[0] for node, each in healthy.items()}
-        listed = [name for name in scores if name in self._listed.split()]
+        listed = [name for name in scores if name in self._stored.split()]
         elected = [name for name, score in scores.items() if score > 0]
-        is_only_candidate = listed == [self._listed] and scores[self._listed] <= 0
+        is_only_candidate = listed == [self._stored] and scores[self._stored] <= 0
         if is_only_candidate and not elected:
-            return f"master-{self._name}", _ELECTED_SCORE, "", self._listed
+            return f"master-{self._name}", _ELECTED_SCORE, "", self._stored
         if not (listed and elected) or set(listed) & set(elected):
             return ()
         return f"master-{self._name}", str(scores[elected[0]]), elected[0], listed[0]

@@ -53,7 +53,7 @@ class NodeCannotStore(Diagnostic):
     node: str
     cause: str
     says = "{node} cannot store the configuration ({cause}); it loses recent changes when it stops"
-    helps = f"{_FREE_SPACE}; the write is retried every few seconds"
+    helps = f"{_FREE_SPACE} before you restart the node; the write is retried every few seconds"
 
 
 class ConfigurationDiscarded(Diagnostic):

@@ -13,6 +13,7 @@ from hashell.client.factory import fetch_cib
 from hashell.client.sources import LiveSource
 from hashell.stack.embedded import plan as embedded_plan
 from hashell.stack.embedded.cluster import EmbeddedCluster
+from hashell.stack.membership.state_files import RingStorage
 from tests.support.patience import wait_until
 
 DATABASE = """
@@ -85,7 +86,7 @@ def test_a_forced_promotion_says_what_is_lost(run, tmp_path):
     run("-y -w node standby node1")
     run("-w node online node2")
     assert "node1 has the current data" in run("-y resource force-promote db node2")
-    assert "node2" in run("resource locate db-clone") and "current-replicas-db=node2\n" in run("configure show")
+    assert "node2" in run("resource locate db-clone") and "current-replicas-db=node2" in run("configure show").split()
 
 
 def test_why_leads_out_of_a_failed_promotion(run, hashell, tmp_path):
@@ -111,20 +112,50 @@ def test_why_leads_out_of_a_failed_promotion(run, hashell, tmp_path):
     assert "node1" in run("resource locate db-clone") and "is promoted on node1" in run("why db-clone")
 
 
-def test_an_outdated_node_waits_for_its_peer_until_it_is_unblocked(run, hashell, tmp_path, monkeypatch):
+@pytest.fixture
+def cluster(run, tmp_path, monkeypatch):
+    """Two nodes and a voter, with the primary on node1."""
     generate = embedded_plan.corosync_conf
 
     def add_voter(plan, log):
         return generate(plan, log).replace("name: node3", "name: node3\nonly_ring: yes")
 
-    def read_term():
-        return int(asyncio.run(fetch_cib(LiveSource(cluster.node_settings(survivor)))).get("admin_epoch"))
-
     monkeypatch.setattr(embedded_plan, "corosync_conf", add_voter)
-    cluster, survivor = EmbeddedCluster(tmp_path / "embedded", 3), "node1"
+    cluster = EmbeddedCluster(tmp_path / "embedded", 3)
     asyncio.run(cluster.start())
     run("cluster wait_for_startup 90")
     load_database(run, tmp_path)
+    return cluster
+
+
+def test_a_primary_whose_disk_failed_is_unblocked_if_its_standby_is_lost_for_good(run, hashell, cluster):
+    directory = cluster.node_settings("node1").cib_dir
+    intact = directory.rename(directory.with_name("intact"))
+    directory.touch()
+    voter = RingStorage(cluster.node_settings("node3").ring_dir, 3)
+    stored_term = int(asyncio.run(fetch_cib(LiveSource(cluster.node_settings("node1")))).get("admin_epoch"))
+    asyncio.run(cluster.kill_node("node2"))
+    wait_until(lambda: voter.witness_term() > stored_term, timeout=60)
+    asyncio.run(cluster.kill_node("node1"))
+    directory.unlink()
+    intact.rename(directory)
+
+    asyncio.run(cluster.start_node("node2"))
+    wait_until(lambda: "waits for node1" in hashell("-N", "node2", "status").out, timeout=60)
+    assert "db ran on node1" in run("-N node2 cluster unblock --check", fails=True)
+    asyncio.run(cluster.kill_node("node2"))
+
+    asyncio.run(cluster.start_node("node1"))
+    wait_until(lambda: "waits for node2" in hashell("-N", "node1", "status").out, timeout=60)
+    run("-N node1 cluster unblock -y --confirm-down")
+    assert "is promoted on node1" in run("-N node1 why db-clone")
+
+
+def test_an_outdated_node_waits_for_its_peer_until_it_is_unblocked(run, hashell, cluster):
+    def read_term():
+        return int(asyncio.run(fetch_cib(LiveSource(cluster.node_settings(survivor)))).get("admin_epoch"))
+
+    survivor = "node1"
     run("-y -w cluster stop node2")
     run("configure property cluster-delay=61s")
     lost_term = read_term()

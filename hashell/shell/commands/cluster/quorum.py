@@ -7,6 +7,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.health.unblock import may_peer_start_alone, plan_unblock, read_start_alone
 from hashell.health.unblock import unblock as carry_out
 from hashell.model.exit_codes import ExitCode
+from hashell.model.replica_list import read_primaries
 from hashell.model.start_alone import Verdict
 from hashell.operations.goals import Goal, State
 from hashell.operations.wait import take_baseline, wait_for_transition
@@ -55,7 +56,12 @@ def _check(session: Session) -> ExitCode:
         return ExitCode.ERROR
     if plan.abstention is not None and plan.abstention.required_term is not None:
         names = " ".join(plan.nodes)
-        session.out(f"this partition will not start alone, because {names} has a newer CIB and may hold newer data")
+        cause = f"the voter requires a newer CIB than this node has stored, and {names} may hold newer data"
+        session.out(f"this partition will not start alone, because {cause}")
+        # Naming this node would mislead, because it cannot know of a later failover.
+        for resource, node in read_primaries(session.cib().root).items():
+            if node in plan.nodes:
+                session.out(f"the last known primary of {resource} ran on {node}")
         return ExitCode.ERROR
     if view is None:
         session.out(f"this partition will not start alone, and {' '.join(plan.nodes)} may hold newer data")

@@ -171,7 +171,10 @@ class StepGenerator:
         self._draw_step("wait_for", PAUSES, event=["missed_write"])
         self._choices.focus = primaries
         self._draw_step("dead_host", PAUSES)
-        for _ in range(self._dice.choice((1, 2))):
+        self._choices.focus = standbys
+        self._draw_step("repaired_host", _MOMENTS)
+        if self._dice.random() < 0.5:
+            self._choices.focus = primaries
             self._draw_step("repaired_host", _MOMENTS)
 
     def _draw_loss_during_migration(self) -> None:

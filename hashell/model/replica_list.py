@@ -27,6 +27,8 @@ PRIMARY_PREFIX = "current-primary-"
 SET_PATH = f"/cib/configuration/crm_config/cluster_property_set[@id='{SET_ID}']"
 #: The element in the status section that shows that a DC with quorum has maintained the lists without a gap.
 UPKEEP_TAG = "replica_upkeep"
+#: The element in the status section with the list from before a gap, until the nodes in that list have been probed.
+FORMER_TAG = "former_replicas"
 _NO_NODE = "-"  # the crm language has no empty property
 _PLAN_TAG = "replica_list"
 
@@ -39,6 +41,13 @@ def read_lists(cib: etree._Element) -> dict[str, str]:
 def read_primaries(cib: etree._Element) -> dict[str, str]:
     """Return the node of each primary that has not stopped in an orderly way, by the id of its primitive."""
     return _read_pairs(cib, PRIMARY_PREFIX)
+
+
+def read_former_list(cib: etree._Element, resource: str) -> str:
+    """Return the list that a primitive had before a gap, or "" once all its nodes are probed."""
+    return next(
+        (each.get("nodes", "") for each in cib.iterfind(f"status/{FORMER_TAG}") if each.get("id") == resource), ""
+    )
 
 
 def _read_pairs(cib: etree._Element, prefix: str) -> dict[str, str]:
@@ -136,6 +145,8 @@ class ListPlan(NamedTuple):
     stored_primary: str = ""  #: the recorded primary in the scheduler's input
     wanted_primary: str = ""  #: the recorded primary from the start of the transition
     records_primary: bool = False  #: false if the agent itself knows which replica ran last
+    stored_former: str = ""  #: the list from before a gap, in the scheduler's input
+    wanted_former: str = ""  #: that list from the start of the transition
     has_upkeep: bool = False  #: the scheduler's input has the element `UPKEEP_TAG`
     may_change: bool = True  #: false without quorum
 

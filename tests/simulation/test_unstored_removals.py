@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree
-from hashell.model.replica_list import read_primaries
+from hashell.model.replica_list import read_former_list, read_primaries
 from tests.simulation.sites import REPLICATED
 from tests.simulation.test_replica_lists import Run
 
@@ -186,3 +186,25 @@ def test_the_standby_takes_over_if_the_cib_of_a_quickly_rebooted_primary_wins_th
     run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
     run.cluster.net.run(3.0)
     assert run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 90.0)
+
+
+def test_a_standby_that_was_promoted_by_hand_while_the_cluster_was_down_stays_the_primary(start):
+    run = start("nodes=2")
+    run.perform("fault dead_host node=n1 wait=0", "fault dead_host node=n2 wait=2")
+    run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
+    replica = run.cluster.nodes[2].machine.replica
+    replica.start_as_primary()
+    assert not run.cluster.net.run_until(lambda: not (replica.primary or replica.is_self_promoted), 60.0)
+    assert read_primaries(run.read_cib("n2")) == {REPLICATED: "n2"}
+    assert not read_former_list(run.read_cib("n2"), REPLICATED)
+
+
+def test_a_standby_that_was_frozen_throughout_is_not_promoted(start):
+    run = start("nodes=2 voters=1")
+    run.cluster.power.failing = 1.0
+    run.perform("fault full_disk node=n1 wait=1", "fault frozen_node node=n2 seconds=80 wait=60")
+    run.perform("fault dead_host node=n1 wait=1")
+    run.cluster.nodes[1].machine.disk.repair()
+    run.perform("fault repaired_host node=n1 wait=0")
+    run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
+    assert not run.wait_for_primary("n2", 90.0) and run.read_list("n2") == "n1"

@@ -78,6 +78,8 @@ from hashell.stack.wire.pacemaker.envelope import is_envelope
 _TIMED_OUT = -110
 # A process pause of at least this many seconds is logged as a warning.
 _LONG_PAUSE = 0.5
+# In a pause of this many seconds, a primary can write without this node and then restart.
+_GAP_PAUSE = 5.0
 # Timers whose expiry is a state machine input.
 _TIMEOUTS = {
     "dc-deadtime": "DC_TIMEOUT",
@@ -436,6 +438,8 @@ class Controller(StateMachine):
             )
             self.ctx.extend_deadlines(seconds)
             self.router.hold()
+            if seconds >= _GAP_PAUSE:  # A frozen node never sees that it has had no quorum.
+                self.te.replicas.begin_gap()
         return self._finish()
 
     def lost(self, what: str, now: float) -> list[Effect]:

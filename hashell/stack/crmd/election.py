@@ -308,4 +308,5 @@ class Membership:
         else:
             self.ctx.emit(CancelTimer(QUORUM_TIMER))
             self.te.fencing_hold.stop()
+            self.te.replicas.handle_quorum_loss()
             self.te.restart("Quorum lost")

@@ -9,7 +9,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from hashell.model import paf_holds
-from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, split_nodes
+from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, read_former_list, split_nodes
 from hashell.model.values.scalars import boolean
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
@@ -107,11 +107,12 @@ def list_outdated_primaries(ws: WorkingSet, clone: Resource) -> list[Node]:
 def _is_self_promoted(ws: WorkingSet, instance: Resource) -> bool:
     """Return whether only a probe has found this primary, on an unlisted node, as after a start by an enabled unit.
 
-    A promotion in the node's history outranks the list, because an older list can win a merge or be restored.
+    A promotion in the node's history outranks the list, because an older list can win a merge or be restored. So
+    does the list from before a gap, because an administrator may have promoted a standby while the cluster was down.
     """
     clone, node = instance.top(), find_healthy_node(instance)
-    _, listed = find_list(ws, clone)
-    if node is None or listed is None or node.name in listed.split():
+    resource, listed = find_list(ws, clone)
+    if node is None or listed is None or node.name in (*listed.split(), *read_former_list(ws.cib, resource).split()):
         return False
     if any(ws.cib.xpath(_PROMOTION, node=node.name, resource=name) for name in list_primitives(clone)):
         return False

@@ -93,7 +93,7 @@ class ConnectionRounds:
                 continue
             _forget_cleaned_hosts(cib, name, current.failures)
             needs_proof = self._needs_proof(query, connection)
-            if needs_proof and has_remote_node_in_maintenance(cib, name):
+            if needs_proof and _is_in_maintenance(cib, name):
                 continue  # Its daemon may be stopped on purpose, while its resources run.
             if not needs_proof and (current.was_exhausted or self._is_empty(name)):
                 _exclude_node(cib, name)
@@ -190,6 +190,16 @@ def _read_attempt_limit(query: CibQuery, connection: etree._Element) -> int:
     if query.is_enabled("start-failure-is-fatal") or not 0 < threshold < INFINITY:
         return 1
     return threshold
+
+
+def _is_in_maintenance(cib: etree._Element, name: str) -> bool:
+    """Return whether a remote node's maintenance has begun while it was connected, and may still apply.
+
+    The attribute alone does not show that, because it can depend on a rule.
+    """
+    state = _find_state(cib, name)
+    has_begun = state is not None and integer_of(state, "node_in_maintenance") != 0
+    return has_begun and has_remote_node_in_maintenance(cib, name)
 
 
 def _forget_cleaned_hosts(cib: etree._Element, name: str, failures: Counter[str]) -> None:

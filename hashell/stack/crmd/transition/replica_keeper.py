@@ -14,6 +14,7 @@ from hashell.model.cib.document import CallOption, Rc, rc_text
 from hashell.model.faults import Fault, FaultId
 from hashell.model.operation.duplicates import Duplicate
 from hashell.model.replica_list import (
+    FORMER_TAG,
     PREFIX,
     PRIMARY_PREFIX,
     SET_PATH,
@@ -24,6 +25,7 @@ from hashell.model.replica_list import (
     build_section,
     format_nodes,
 )
+from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
 from hashell.stack.crmd.context import Context
@@ -69,6 +71,8 @@ class ReplicaKeeper:
             if plan.wanted != plan.stored or plan.resource in self._uncommitted:
                 self._update(plan.resource, plan.wanted, graph)
             self._record_primary(plan.resource, plan.wanted_primary)
+            if plan.wanted_former != plan.stored_former:
+                self._record_former(plan.resource, plan.wanted_former)
             if plan.misplaced_score:
                 self._move_score(*plan.misplaced_score)
             if plan.outdated_primaries:
@@ -81,7 +85,16 @@ class ReplicaKeeper:
         status = cib.find("status")
         if self._has_upkeep and status is not None and status.find(UPKEEP_TAG) is None:
             etree.SubElement(status, UPKEEP_TAG, id=UPKEEP_TAG)
-            self._write_upkeep()
+            self._write_status(UPKEEP_TAG, id=UPKEEP_TAG)
+
+    def begin_gap(self) -> None:
+        """Delete the mark of the upkeep, because another partition may have changed the lists."""
+        self._has_upkeep = False
+        self._ctx.cib("cib_delete", f"/cib/status/{UPKEEP_TAG}", None, CallOption.XPATH)
+
+    def handle_quorum_loss(self) -> None:
+        if self._has_upkeep:
+            self.begin_gap()
 
     def _record_upkeep(self, graph: Transition) -> None:
         """Mark the lists as maintained, now that they allow for any gap, or begin a gap if there is no quorum."""
@@ -90,13 +103,20 @@ class ReplicaKeeper:
         if plan is None or plan.has_upkeep == self._has_upkeep:
             return
         if self._has_upkeep:
-            self._write_upkeep()
+            self._write_status(UPKEEP_TAG, id=UPKEEP_TAG)
         else:
-            self._ctx.cib("cib_delete", f"/cib/status/{UPKEEP_TAG}", None, CallOption.XPATH)
+            self.begin_gap()
 
-    def _write_upkeep(self) -> None:
+    def _record_former(self, resource: str, nodes: str) -> None:
+        if nodes:
+            self._write_status(FORMER_TAG, id=resource, nodes=nodes)
+        else:
+            path = f"/cib/status/{FORMER_TAG}[@id={xpath_literal(resource)}]"
+            self._ctx.cib("cib_delete", path, None, CallOption.XPATH)
+
+    def _write_status(self, tag: str, **attributes: str) -> None:
         status = etree.Element("status")
-        etree.SubElement(status, UPKEEP_TAG, id=UPKEEP_TAG)
+        etree.SubElement(status, tag, attributes)
         self._ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE)
 
     def remove_lost(self, graph: Transition, held: Collection[str]) -> None:

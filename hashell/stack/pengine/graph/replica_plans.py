@@ -8,7 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
-from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes
+from hashell.model.paf_holds import is_probed
+from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes, read_former_list
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel, Role
@@ -108,6 +109,8 @@ class _Replicas:
         plan = plan._replace(starts_with_primary=is_paf(clone), stored_primary=recorded, wanted_primary=recorded)
         knows_latest = self._has_agent((*_SCORING_AGENTS, *_RECORDING_AGENTS, *_ELECTING_AGENTS))
         plan = plan._replace(records_primary=not knows_latest, has_upkeep=has_upkeep(self._ws), may_change=may_change)
+        former = read_former_list(self._ws.cib, self._name)
+        plan = plan._replace(stored_former=former, wanted_former=self._choose_former(former) if may_change else former)
         if not may_change:
             return plan._replace(assigned=tuple(self._stored.split()) if self._stored else assigned)
         plan = plan._replace(wanted=self._listed, wanted_primary="" if knows_latest else self._choose_record(recorded))
@@ -138,6 +141,13 @@ class _Replicas:
                 relate(first, then, Rel.ORDERED)
         checks = tuple(action.id for action in (*standby_checks, *primary_checks))
         return plan._replace(candidates=tuple(node.name for node in candidates), checks=checks)
+
+    def _choose_former(self, former: str) -> str:
+        """Return the list from before a gap, while there is no primary and a probe may still find one in that list."""
+        if self._listed != self._stored:
+            return self._stored or ""
+        is_open = any(not is_probed(self._ws.cib, self._name, node) for node in former.split())
+        return former if is_open and self._primary is None else ""
 
     def _choose_record(self, recorded: str) -> str:
         """Return the node to record as the primary, or "" if the clone is going to have none although that node runs.

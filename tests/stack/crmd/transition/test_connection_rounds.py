@@ -143,6 +143,17 @@ def test_node_in_maintenance_is_not_fenced_while_its_daemon_is_stopped() -> None
     assert remote.links and "d" in remote.active and not fenced(world)
 
 
+def test_maintenance_window_that_has_ended_does_not_prevent_the_fencing() -> None:
+    world, _ = _start_without_remote(_NOT_FATAL)
+    rule = '<rule id="r"><date_expression id="past" operation="in_range" start="2001-01-01" end="2001-01-02"/></rule>'
+    pair = '<nvpair id="mm" name="maintenance" value="true"/>'
+    attributes = f'<instance_attributes id="m">{rule}{pair}</instance_attributes>'
+    nodes = f'<nodes><node id="r1" uname="r1" type="remote">{attributes}</node></nodes>'
+    world.configure("configuration", f"<configuration>{nodes}</configuration>")
+    world.run_until(lambda: bool(world.holders("d")), 2 * _ROUND)
+    assert fenced(world) == ["r1"]
+
+
 def test_lease_analysis_does_not_see_the_added_constraints(monkeypatch: pytest.MonkeyPatch) -> None:
     analysed, find_coverage = [], scheduler_input.coverage_of
 

@@ -6,6 +6,7 @@ permanent attribute. See docs/operate/remote-nodes.md.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import Final, cast
@@ -104,6 +105,15 @@ def list_bundle_nodes(bundle: Element) -> Iterator[RemoteNode]:
     count = container.get("replicas") or container.get("promoted-max") or container.get("masters") or "1"
     for number in range(max(1, int(count)) if count.isdigit() else 1):
         yield RemoteNode(f"{name}-{number}", NodeKind.BUNDLE, name)
+
+
+def compile_bundle_pattern(bundle: str) -> re.Pattern[str]:
+    """Return a regular expression that matches the ids of the resources that a bundle creates implicitly.
+
+    These are its remote connections, containers and IP addresses. For connections and containers, capture group 1 is
+    the replica number.
+    """
+    return re.compile(rf"{re.escape(bundle)}-(?:(?:docker-|podman-|rkt-)?(\d+)|ip-.+)")
 
 
 def has_remote_node_in_maintenance(cib: Element, name: str = "") -> bool:

@@ -69,12 +69,14 @@ class Fencing:
         In three cases the node is recorded as fenced without using a fence device. A guest node needs none, because its
         container has been stopped or was fenced with its host. A remote node that has another node's address is
         skipped, because the device would fence that other node. A remote node that has not been connected since it was
-        added or last fenced is skipped, because it runs no resources.
+        last fenced is skipped, because it runs no resources. So is a new one, whose fencing is scheduled only when no
+        member can connect: the cluster has started nothing there, and its address or key is probably mistyped.
         """
         remote = self.ctx.remote(action.node)
-        if remote is not None and remote.unused:
-            self.ctx.log("notice", f"not fencing {action.node}: the remote node is known to run no resources")
-        if action.kind == "pseudo_event" or (remote is not None and (remote.double or remote.unused)):
+        is_unused = remote is not None and (remote.unused or (remote.is_new and self._may_fence_remotes()))
+        if is_unused:
+            self.ctx.log("notice", f"not fencing {action.node}: the cluster runs no resources on that remote node")
+        if action.kind == "pseudo_event" or is_unused or (remote is not None and remote.double):
             self._write_remote(action.node)
             self._confirm(action)
             return

@@ -13,8 +13,10 @@ from lxml import etree
 
 from hashell.model.cib.document import nodes_matching
 from hashell.model.cib.node_kinds import REMOTE_NODES_XPATH, names_in
+from hashell.model.operation.history import was_active
 from hashell.model.operation.possibly_active import list_possibly_active
 from hashell.model.text.xml_format import xpath_literal
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, is_true
 
 # Task of the message that broadcasts a remote node's state.
@@ -37,7 +39,9 @@ class RemoteNode:
     host: str = ""  #: the node that holds the connection, or held it last
     place: str = ""  # the last reported `PLACE`
     double: bool = False  # refused because its address belongs to another node
-    unused: bool = False  # never connected since it was added, fenced or gracefully shut down
+    unused: bool = False  # never connected since it was fenced or gracefully shut down
+    is_new: bool = False  # added under this DC, and neither connected nor fenced since
+    active_before: frozenset[str] = frozenset()  # the primitives that ran in the cluster when it was added
     connected_at: float = 0.0  # monotonic time at which it last came online
     orphaned: float | None = None  # monotonic time at which its connection host was lost
     announced: float | None = None  # monotonic time at which a connection to it was last reported
@@ -60,6 +64,9 @@ class RemoteNodes:
     def get(self, name: str) -> RemoteNode | None:
         return self._nodes.get(name.lower())
 
+    def has_new(self) -> bool:
+        return any(node.is_new for node in self._nodes.values())
+
     def at(self, place: str) -> str:
         """Return the name of the online Pacemaker Remote node with the given address and port, or ''."""
         return next((node.name for node in self._nodes.values() if node.here and node.place == place), "")
@@ -73,7 +80,7 @@ class RemoteNodes:
         if here:
             node.host, node.orphaned, node.announced = host, None, now
         if here or host:
-            node.unused = False
+            node.unused = node.is_new = False
         return came
 
     def told(self, attributes: Mapping[str, str], now: float) -> bool:
@@ -99,7 +106,7 @@ class RemoteNodes:
     def fenced(self, name: str) -> None:
         """Record that a Pacemaker Remote node was fenced, and so runs no resources until it is reconnected."""
         if (node := self.get(name)) is not None:
-            node.unused = True
+            node.unused, node.is_new = True, False
 
     def forget(self, name: str) -> None:
         self._nodes.pop(name.lower(), None)
@@ -117,16 +124,21 @@ class RemoteNodes:
         """
         self._looked = False
         for node in self._nodes.values():
-            node.unused = False
+            node.unused = node.is_new = False
 
     def read(self, cib: etree._Element) -> None:
         """Add the remote nodes that the CIB defines to the controller's cache, and drop those no longer defined."""
         names, known, looked = names_in(nodes_matching(cib, REMOTE_NODES_XPATH)), self._nodes, self._looked
-        self._nodes = {name.lower(): known.get(name.lower()) or RemoteNode(name, unused=looked) for name in names}
+        self._nodes = {name.lower(): known.get(name.lower()) or RemoteNode(name, is_new=looked) for name in names}
+        if added := [node for key, node in self._nodes.items() if node.is_new and key not in known]:
+            histories = cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
+            active = frozenset(base_name(history.get("id", "")) for history in histories if was_active(history))
+            for node in added:
+                node.active_before = active
         self._looked = True
         for node in self._nodes.values():
-            if node.unused and _has_active_resources(cib, node.name):
-                node.unused = False
+            if (node.unused or node.is_new) and _has_active_resources(cib, node.name):
+                node.unused = node.is_new = False
 
     def element(self) -> etree._Element:
         """Build the `<nodes>` list that the DC sends to a joining controller."""

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.model.cib.document import CallOption, shallow_copy
+from hashell.model.cib.node_kinds import compile_bundle_pattern
 from hashell.model.fencing_lease_policy.early_failover import starting_histories
 from hashell.model.fencing_lease_policy.unclean_nodes import has_lost_controller, is_member, is_safely_down
 from hashell.model.operation.history import drop_resolved_failure, has_failed, needs_cleanup, was_active
@@ -22,7 +23,6 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
-from hashell.stack.crmd.scheduler_client.orphan_bundles import compile_bundle_pattern
 from hashell.stack.crmd.transition.engine import LOST_ACTION
 from hashell.stack.wire.access.permission_rules import SHUTDOWN
 

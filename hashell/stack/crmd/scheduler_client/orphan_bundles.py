@@ -8,12 +8,10 @@ containers anyway.
 
 from __future__ import annotations
 
-import re
-
 from lxml import etree
 
 from hashell.model.cib.document import copy_tree
-from hashell.model.cib.node_kinds import list_bundle_nodes
+from hashell.model.cib.node_kinds import compile_bundle_pattern, list_bundle_nodes
 from hashell.model.operation.history import was_active
 from hashell.stack.crmd.forced_stop import force_stopped_role
 
@@ -41,15 +39,6 @@ class Bundles:
         self._known, self.stopping = configured | removed, bool(removed)
         for element in removed.values():
             _restore_stopped(resources, element)
-
-
-def compile_bundle_pattern(bundle: str) -> re.Pattern[str]:
-    """Return a regular expression that matches the ids of the resources that a bundle creates implicitly.
-
-    These are its remote connections, containers and IP addresses. For connections and containers, capture group 1 is
-    the replica number.
-    """
-    return re.compile(rf"{re.escape(bundle)}-(?:(?:docker-|podman-|rkt-)?(\d+)|ip-.+)")
 
 
 def _has_active_orphans(cib: etree._Element, known: etree._Element, now: etree._Element | None) -> bool:

@@ -9,7 +9,7 @@ no host is left, the scheduler decides as it does under the default options. Aft
 
 The scheduler takes a remote node for online as soon as it plans the connection. Each later attempt would therefore stop
 resources in order to rebalance them, and delay their starts. Once a node needs no fencing, it is left out of placement
-until it has connected.
+until it has connected. So is a new node, but the resources that did not run when it was added wait for its probes.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.model.cib.node_kinds import has_remote_node_in_maintenance
+from hashell.model.cib.document import CallOption, copy_tree, nodes_matching
+from hashell.model.cib.node_kinds import compile_bundle_pattern, has_remote_node_in_maintenance
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import has_failed, is_failure
 from hashell.model.query import CibQuery
@@ -36,6 +37,8 @@ from hashell.stack.crmd.transition.graph import Transition
 #: Seconds between two rounds, in which the resources can start.
 _PAUSE = 10.0
 _EXCLUSIVE_DISCOVERY = "configuration/constraints/rsc_location[@resource-discovery='exclusive']"
+#: The resources whose probes a constraint can waive one by one.
+_PROBED_UNITS = "/cib/configuration/resources/*[not(self::group)] | /cib/configuration/resources/group/primitive"
 
 
 class _Failure(NamedTuple):
@@ -82,13 +85,15 @@ class ConnectionRounds:
             if failure not in self._unstopped:
                 self._count(failure)
         self._unstopped = set(unstopped)
-        if not self._attempts:
+        if not self._attempts and not self._ctx.remotes.has_new():
             return
         # That analysis is cached by version, and would take these constraints for permanent ones.
         self._ctx.input_preparer.analyse_configuration(cib)
         query = CibQuery(cib)
         for connection in query.primitives():
             name = connection.get("id", "")
+            if (node := self._ctx.remote(name)) and node.is_new and not query.meta(connection).get("container"):
+                self._isolate_new_node(cib, name, node.active_before)
             if (current := self._attempts.get(name)) is None:
                 continue
             _forget_cleaned_hosts(cib, name, current.failures)
@@ -137,6 +142,22 @@ class ConnectionRounds:
     def list_deadlines(self) -> list[float]:
         """Return the times at which the pauses end, and the scheduler must run again."""
         return [each.ends_at for each in self._attempts.values() if each.ends_at is not None]
+
+    def _isolate_new_node(self, cib: etree._Element, name: str, active: frozenset[str]) -> None:
+        """Place nothing on a new remote node, and make all but the `active` primitives wait for its probes.
+
+        The node gets a `<node_state>`, which a later DC finds too. An unseen node would be fenced after the first
+        failed attempt, and a resource that runs there would start elsewhere while the next member connects.
+        """
+        if _find_state(cib, name) is None:
+            state = etree.SubElement(cib.findall("status")[0], "node_state", remote_node="true", id=name, uname=name)
+            self._ctx.cib("cib_modify", "status", copy_tree(state), CallOption.CAN_CREATE)
+        _add_ban(cib, {"rsc-pattern": ".*", "node": name})
+        for unit in nodes_matching(cib, _PROBED_UNITS):
+            id = unit.get("id", "")
+            has_replica = unit.tag == "bundle" and any(map(compile_bundle_pattern(id).fullmatch, active))
+            if has_replica or any(part.get("id") in active for part in unit.iter("primitive")):
+                _add_ban(cib, {"rsc": id, "node": name, "resource-discovery": "never"})
 
     def _expire(self) -> None:
         """Forget the nodes that have connected or were deleted, and begin a new round after each pause."""

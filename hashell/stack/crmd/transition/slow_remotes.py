@@ -4,9 +4,8 @@ An attempt to connect to a remote node that is down lasts for the whole start ti
 after another. After a few seconds without progress, the DC therefore schedules as if the connection were stopped. If
 the attempt succeeds later, it triggers a new transition.
 
-Nothing waits for a remote node that is known to run no resources, because it is new, was fenced or shut down
-gracefully. In all other cases, the resources that were on the node keep waiting, because they may still be active
-there.
+Nothing waits for a remote node that is known to run no resources, because it was fenced or shut down gracefully. In all
+other cases, the resources that may be active there keep waiting.
 """
 
 from __future__ import annotations

@@ -23,11 +23,13 @@ def _starts_soon(world: PerfectWorld) -> bool:
     return world.now - began < 7
 
 
-def test_a_new_node_without_power_delays_no_change() -> None:
-    world, _ = cluster()
+def test_a_new_node_without_power_delays_no_stop() -> None:
+    world, remote = cluster()
     add(world, "r2", "10.0.0.10").alive = False
     world.run(1)
-    assert _starts_soon(world)
+    meta = '<meta_attributes id="d-a"><nvpair id="d-r" name="target-role" value="Stopped"/></meta_attributes>'
+    world.configure("resources", f'<resources><primitive id="d">{meta}</primitive></resources>')
+    world.run_until(lambda: not remote.active, 7)
     assert [asked.node for asked in world.remotes.connects].count("r2") > 1, "it is tried on"
 
 

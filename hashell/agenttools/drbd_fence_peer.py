@@ -25,7 +25,6 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
 from hashell.agenttools.options import Options
 from hashell.model.cib.document import CallOption
-from hashell.model.drbd_constraint import Constraint, classify_peers, find_constraint, list_down_peers
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import HANDLER_ATTRIBUTE, ActiveFault, FaultId, format_faults
 from hashell.settings import NodeSettings
@@ -33,6 +32,7 @@ from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.ipc.client import IpcError
+from hashell.workloads.drbd_constraint import Constraint, classify_peers, find_constraint, list_down_peers
 
 _TOOL = "drbd_fence_peer"
 #: The exit codes that let DRBD write without its peer.

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.agenttools.errors import ToolError
 from hashell.lightclass import dataclass
-from hashell.model.drbd_events import has_safe_quorum, list_objects
+from hashell.model.workloads.drbd import has_safe_quorum, list_objects
 
 _PROC = Path("/proc/drbd")
 _DEVICE = re.compile(r"^ *(\d+): cs:(\S+) ro:(\w+)/\S+ ds:(\w+)/(\w+)", re.MULTILINE)

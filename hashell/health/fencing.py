@@ -9,7 +9,6 @@ from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.fencing.devices import find_agent_delays, find_unknown_devices
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
-from hashell.client.replication.checks import describe_unchecked, read_write_timeouts
 from hashell.client.timing_report import check_timing, read_node_timing
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.editable_cib import Cib
@@ -23,6 +22,7 @@ from hashell.model.timing_checks import TimingSettings, UnsafeTiming, read_setti
 from hashell.model.values.dates import format_local_time
 from hashell.model.write_timeouts import Primary, check_write_timeout, find_primaries
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices
+from hashell.workloads.checks import describe_unchecked, read_write_timeouts
 
 
 def check_fencing(context: Context) -> Iterator[Check]:

@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from hashell.deploy.host_setup.system import format_label_command
 from hashell.grammar.checks.addresses import may_have_unknown_interfaces
 from hashell.grammar.editable_cib import Cib
-from hashell.health import file_servers, libvirt
-from hashell.health.drbd import build_handler_test, build_installation_test, build_quorum_test
 from hashell.health.results import Check, State
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.query import CibQuery
@@ -25,6 +23,8 @@ from hashell.ra.systemd import unit_name
 from hashell.ra.tool_wrappers import SBIN
 from hashell.settings import NodeSettings
 from hashell.stack.supervisor.installation import ACCESS_ADVICE, ACCESS_TEST
+from hashell.workloads import file_servers, libvirt
+from hashell.workloads.drbd import build_handler_test, build_installation_test, build_quorum_test
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

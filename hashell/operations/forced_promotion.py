@@ -8,8 +8,8 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
-from hashell.model.paf_holds import AGENT_TYPE, PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
 from hashell.model.values.ids import base_name
+from hashell.model.workloads.holds import AGENT_TYPE, PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
 from hashell.status.dashboard.board_builder import build_board
 
 

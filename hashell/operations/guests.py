@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from hashell.client.connection import Connection
 from hashell.client.sources import LiveSource, Source
-from hashell.health import libvirt
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.operations.harm import Harm, Risk
 from hashell.status.simulation.plan import plan_of
+from hashell.workloads import libvirt
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -79,8 +79,8 @@ def compare_timing(
 def _assess(
     connection: Connection, node: NodeSettings, query: CibQuery, project: Projection | None
 ) -> Iterator[Diagnostic]:
-    from hashell.client.replication.checks import check_local_primaries
     from hashell.client.timing_report import read_timing
+    from hashell.workloads.checks import check_local_primaries
 
     settings = read_settings(query, with_stopped=True)
     timing, unreadable = connection.run(read_timing(node, settings))

@@ -8,11 +8,11 @@ import subprocess
 import pytest
 from lxml import etree
 
-from hashell.health.drbd import build_quorum_test
 from hashell.health.requirements import Requirements
 from hashell.model.query import CibQuery
 from hashell.ra import tool_wrappers
 from hashell.settings import NodeSettings
+from hashell.workloads.drbd import build_quorum_test
 
 CIB = """<cib><configuration><resources><primitive id="r" class="ocf" provider="linbit" type="drbd"/></resources>
 </configuration></cib>"""

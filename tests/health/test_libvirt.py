@@ -8,11 +8,12 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.health import host_checks, libvirt
+from hashell.health import host_checks
 from hashell.health.requirements import Requirements
 from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
+from hashell.workloads import libvirt
 from tests.health.test_host_checks import HOST, build_primitive
 
 VIRSH = """case "$*" in

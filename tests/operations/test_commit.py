@@ -18,7 +18,6 @@ from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.model.data_records import RecordReader, find_holders
 from hashell.model.diagnostics import HashellError
-from hashell.model.drbd_constraint import find_constraint
 from hashell.model.exit_codes import ExitCode
 from hashell.operations.caller import Caller
 from hashell.operations.commit import Commit
@@ -28,6 +27,7 @@ from hashell.shell.session import Session
 from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.draft.draft import Draft
+from hashell.workloads.drbd_constraint import find_constraint
 from tests.shell.runningcib import let_run
 from tests.support.hashellcommand import CIB, Hashell
 

@@ -1,4 +1,4 @@
-/* DRBD's fence-peer handler (hashell.agenttools.drbd_fence_peer, hashell.model.drbd_constraint).
+/* DRBD's fence-peer handler (hashell.agenttools.drbd_fence_peer, hashell.workloads.drbd_constraint).
  *
  * Property: a node that lacks an acknowledged write never writes.
  *

@@ -34,7 +34,7 @@ READERS = {
     "files of the kernel, the distribution or another program": {
         "agenttools/drbd_fence_peer.py": 1, "agenttools/drbd_state.py": 1, "cli.py": 1, "client/user_identity.py": 3,
         "client/voters.py": 1, "deploy/corosync/conf_updates.py": 1, "deploy/host_setup/addresses.py": 1,
-        "deploy/host_setup/packages.py": 2, "deploy/paf/instance.py": 2, "distribution.py": 1,
+        "deploy/host_setup/packages.py": 2, "workloads/paf/instance.py": 2, "distribution.py": 1,
         "health/probe_script.py": 2, "ra/exec_errors.py": 1, "ra/lsb.py": 1, "ra/replication_links.py": 2,
         "ra/systemd.py": 1, "ra/systemd_agent_stops.py": 2, "ra/virtual_ip/actions.py": 1,
         "shell/commands/cluster/crash_testing.py": 1, "shell/commands/cluster/install_tools.py": 1,
@@ -49,7 +49,7 @@ READERS = {
     },
     "state that hashell wrote itself": {
         "authoring/metadata_cache.py": 1, "client/on_disk_cib_reader.py": 1, "client/undo/history_file.py": 1,
-        "deploy/backups.py": 1, "deploy/cluster_init.py": 1, "deploy/cluster_join.py": 1, "deploy/paf/rebuild.py": 2,
+        "deploy/backups.py": 1, "deploy/cluster_init.py": 1, "deploy/cluster_join.py": 1, "workloads/paf/rebuild.py": 2,
         "deploy/rolling_upgrade/resume_state.py": 1, "ra/daemon_search.py": 2, "ra/orphans.py": 2, "ra/secrets.py": 2,
         "ra/systemd_shutdown_order.py": 2, "ra/tool_wrappers.py": 1, "shell/commands/history/crm_report.py": 2,
         "shell/commands/resource/secret.py": 2, "stack/attrd/snapshot.py": 1, "stack/cib/snapshot.py": 1,

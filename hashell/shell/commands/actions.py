@@ -52,7 +52,7 @@ def force_promotion(session: Session, words: list[str]) -> None:
 def _wait_for_guard(session: Session, resource: str, node: str) -> None:
     """Wait until `resource guard` no longer holds a crashed instance of PAF. Raises HashellError."""
     from hashell.deploy.polling import attempts
-    from hashell.model.paf_holds import is_held
+    from hashell.model.workloads.holds import is_held
 
     names = [each.get("id", "") for each in session.cib().resource(resource).iter("primitive")]
     for _ in attempts(_GUARD_SECONDS, 1.0):

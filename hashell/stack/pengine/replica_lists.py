@@ -8,9 +8,9 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from hashell.model import paf_holds
 from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, read_former_list, split_nodes
 from hashell.model.values.scalars import boolean
+from hashell.model.workloads import holds
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
 
@@ -71,7 +71,7 @@ def _has_primary_returned(ws: WorkingSet, clone: Resource, name: str) -> bool:
     if ws.in_maintenance or node.maintenance or any(map(_is_unmanaged_on_purpose, clone.leaves())):
         return False  # An administrator may have switched over, and some agents' probes do not show the role.
     # PAF's election is part of the promotion, and may not have confirmed the recorded node.
-    return not is_paf(clone) or paf_holds.find_last_primary(ws.cib, name) == node.name
+    return not is_paf(clone) or holds.find_last_primary(ws.cib, name) == node.name
 
 
 def read_list(ws: WorkingSet, clone: Resource) -> list[str] | None:
@@ -156,7 +156,7 @@ def list_election_rivals(ws: WorkingSet, clone: Resource) -> list[Resource]:
     listed = read_list(ws, clone)
     if listed is None or len(listed) != 1 or not is_paf(clone) or _list_promoted(clone):
         return []
-    if not paf_holds.has_primary_score(ws.cib, find_list(ws, clone)[0], listed[0]):
+    if not holds.has_primary_score(ws.cib, find_list(ws, clone)[0], listed[0]):
         return []
     rivals = [instance for instance in clone.children if role_of(instance, False) != Role.PROMOTED]
     if len(rivals) == len(clone.children):
@@ -174,13 +174,13 @@ def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
         return False
     name, listed = find_list(ws, clone)
     members = [each for each in ws.nodes if each.online and each.name in (listed or "").split()]
-    is_unknown = any(each.pending or not paf_holds.is_probed(ws.cib, name, each.name) for each in members)
+    is_unknown = any(each.pending or not holds.is_probed(ws.cib, name, each.name) for each in members)
     # An unlisted standby may already have confirmed commits for the primary.
-    held = [each.name for each in ws.nodes if each.online and paf_holds.is_held(ws.cib, name, each.name)]
-    is_held = any(not paf_holds.is_succeeded(ws.cib, name, each) for each in held)
-    return (is_unknown or is_held) and node.name != paf_holds.find_last_primary(ws.cib, name)
+    held = [each.name for each in ws.nodes if each.online and holds.is_held(ws.cib, name, each.name)]
+    is_held = any(not holds.is_succeeded(ws.cib, name, each) for each in held)
+    return (is_unknown or is_held) and node.name != holds.find_last_primary(ws.cib, name)
 
 
 def is_paf(clone: Resource) -> bool:
     """Return whether the agent of a clone's first primitive, after which its list is named, is PAF."""
-    return any(leaf.xml.get("type") == paf_holds.AGENT_TYPE for leaf in islice(clone.leaves(), 1))
+    return any(leaf.xml.get("type") == holds.AGENT_TYPE for leaf in islice(clone.leaves(), 1))

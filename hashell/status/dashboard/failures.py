@@ -9,7 +9,6 @@ from lxml import etree
 
 from hashell.model.operation.failure_records import read_output, read_reason, read_result
 from hashell.model.operation.timeouts import Timeouts
-from hashell.model.paf_holds import describe_wait
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import ExecStatus, OcfCode
@@ -17,6 +16,7 @@ from hashell.model.secrets import redact_value
 from hashell.model.values.durations import readable_interval
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of
+from hashell.model.workloads.holds import describe_wait
 from hashell.stack.pengine import INF, Entry, Resource, Role, WorkingSet, find_resource, parameters, threshold_reached
 from hashell.status.dashboard.board import FailureView
 from hashell.status.service_logs import find_service_log

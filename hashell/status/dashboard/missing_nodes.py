@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.paf_holds import is_hold
 from hashell.model.values.ids import base_name
+from hashell.model.workloads.holds import is_hold
 from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause
 from hashell.status.dashboard.fencing_problems import STARTING
 from hashell.status.dashboard.problem import Problem

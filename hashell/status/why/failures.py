@@ -10,11 +10,11 @@ from hashell.grammar.agent_metadata import package_of
 from hashell.grammar.checks.clones import find_uninterleaved
 from hashell.lightclass import replace
 from hashell.model.operation.failure_records import read_exit_reason, read_reason, read_result
-from hashell.model.paf_holds import find_last_primary, is_hold
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
+from hashell.model.workloads.holds import find_last_primary, is_hold
 from hashell.stack.pengine import INF, Role, failcount, find_list, find_resource
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause, infer_exit_reason

@@ -6,10 +6,10 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
-from hashell.model.paf_holds import describe_wait, has_lost_election, is_held
 from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
+from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held
 from hashell.stack.pengine import Role, current_node, find_list, is_outdated, is_paf, parse_role, promotion_score
 from hashell.stack.pengine.decision_log import Kind
 from hashell.status.why.action_dependencies import (

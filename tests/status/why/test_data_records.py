@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.grammar.editable_cib import Cib
-from hashell.model.drbd_constraint import find_constraint
+from hashell.workloads.drbd_constraint import find_constraint
 from tests.shell.runningcib import let_run
 from tests.support.hashellcommand import Hashell
 

@@ -15,15 +15,12 @@ from hashell.client.host import chosen_hosts, last_line, read_local_node_name
 from hashell.client.on_disk_cib_reader import read_member_cib
 from hashell.client.sources import LiveSource
 from hashell.deploy.host_setup.system import run_hashell_on
-from hashell.deploy.paf.guard import guard_instance, release_beside_primary, release_for_promotion, start_watcher
-from hashell.deploy.paf.instance import AGENT, Instance, find_instances
-from hashell.deploy.paf.rebuild import Rebuild
 from hashell.deploy.polling import attempts
 from hashell.grammar.editable_cib import Cib
 from hashell.model.hazards import Hazard
-from hashell.model.paf_holds import is_held
 from hashell.model.replica_list import PREFIX, read_lists, split_nodes
 from hashell.model.values.ids import base_name
+from hashell.model.workloads.holds import is_held
 from hashell.operations.actions import Action
 from hashell.operations.commit import commit_edit
 from hashell.settings import NodeSettings
@@ -32,6 +29,9 @@ from hashell.shell.commands.actions import run_actions
 from hashell.shell.session import Session
 from hashell.status.dashboard.board import FailureView, failure_text
 from hashell.status.dashboard.board_builder import build_board
+from hashell.workloads.paf.guard import guard_instance, release_beside_primary, release_for_promotion, start_watcher
+from hashell.workloads.paf.instance import AGENT, Instance, find_instances
+from hashell.workloads.paf.rebuild import Rebuild
 
 _PROBE_SECONDS, _STREAMING_SECONDS, _POLL_SECONDS = 120.0, 300.0, 0.5
 _WATCH_SECONDS = 2.0

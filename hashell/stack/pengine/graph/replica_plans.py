@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
-from hashell.model.paf_holds import is_probed
 from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes, read_former_list
+from hashell.model.workloads.holds import is_probed
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
 from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel, Role

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hashell.client.host import Host
-from hashell.client.replication.postgresql import read_timeouts
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.workloads.postgresql import read_timeouts
 
 NAME = "wal_sender_timeout"
 FILES = {

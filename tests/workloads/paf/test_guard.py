@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy.paf.guard import guard_instance, release_beside_primary, release_for_promotion
-from hashell.deploy.paf.instance import Instance
 from hashell.model.diagnostics import HashellError
-from tests.deploy.paf.conftest import Site
+from hashell.workloads.paf.guard import guard_instance, release_beside_primary, release_for_promotion
+from hashell.workloads.paf.instance import Instance
 from tests.support.patience import wait_until
+from tests.workloads.paf.conftest import Site
 
 
 def ignore(_event: object) -> None:

@@ -11,9 +11,9 @@ import shlex
 import subprocess
 
 from hashell.client.diagnostics import failed
-from hashell.deploy.paf.instance import Instance, describe_error
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
+from hashell.workloads.paf.instance import Instance, describe_error
 
 WAIT_SECONDS = 60.0
 #: The wait before a hold. It lets a failover finish that began with the fencing of this node.

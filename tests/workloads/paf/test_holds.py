@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
-from hashell.deploy.paf.instance import Instance
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from hashell.model.diagnostics import HashellError
@@ -19,6 +18,7 @@ from hashell.operations.forced_promotion import force_promotion
 from hashell.shell.commands.resource.rebuild import _claim_promotion
 from hashell.stack.pengine import Role, WorkingSet, find_resource, schedule
 from hashell.status.dashboard.board_builder import build_board
+from hashell.workloads.paf.instance import Instance
 from tests.shell.runningcib import let_run
 
 REASON = 'Recovery template file "/etc/postgresql/17/main/recovery.conf.pcmk" is forbidden for PostgreSQL 12 and above'

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.deploy.paf.instance import Instance
+from hashell.workloads.paf.instance import Instance
 from tests.support.patience import wait_until
 
 BINDIR = max((path.parent for path in Path("/usr/lib/postgresql").glob("*/bin/initdb")), default=None)

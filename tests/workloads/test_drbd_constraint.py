@@ -3,7 +3,7 @@
 import pytest
 from lxml import etree
 
-from hashell.model.drbd_constraint import classify_peers
+from hashell.workloads.drbd_constraint import classify_peers
 
 AGENT = 'class="ocf" provider="linbit" type="drbd"'
 UNMANAGED = '<meta_attributes id="m"><nvpair id="p" name="is-managed" value="false"/></meta_attributes>'

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.client.replication.drbd import parse_timeouts
 from hashell.model.diagnostics import HashellError
+from hashell.workloads.drbd import parse_timeouts
 
 DUMP = """# /etc/drbd.conf
 common {

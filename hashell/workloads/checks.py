@@ -7,7 +7,6 @@ from math import ceil
 
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
-from hashell.client.replication import drbd, mariadb, postgresql
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.timing_checks import NodeTiming, UnsafeTiming
@@ -20,6 +19,7 @@ from hashell.model.write_timeouts import (
     find_primaries,
 )
 from hashell.settings import NodeSettings
+from hashell.workloads import drbd, mariadb, postgresql
 
 _HOST_TIMEOUT = 10.0
 

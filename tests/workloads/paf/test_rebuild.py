@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from hashell.deploy.paf.instance import Instance
-from hashell.deploy.paf.rebuild import Rebuild
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from tests.deploy.paf.conftest import Site
+from hashell.workloads.paf.instance import Instance
+from hashell.workloads.paf.rebuild import Rebuild
+from tests.workloads.paf.conftest import Site
 
 
 def rebuild(site: Site, instance: Instance, progress=lambda _event: None, *, finish: bool = True) -> None:

@@ -1,1 +1,0 @@
-"""Reads and checks the timeouts after which a primary writes without its replica."""

@@ -1,0 +1,1 @@
+"""What hashell knows about each workload."""

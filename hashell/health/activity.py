@@ -11,6 +11,7 @@ from hashell.health.context import Context
 from hashell.health.requirements import SERVERS, is_self_contained
 from hashell.health.results import Check, State, conclude
 from hashell.health.survey import Subject, Survey, covers
+from hashell.model.workloads import PROFILES
 from hashell.status.dashboard.problem import abbreviate_names
 
 #: Failed validations that no other resource can cure by starting first.
@@ -19,10 +20,12 @@ _NOT_INSTALLED = re.compile(r"find command: ((/usr)?/s?bin/)?[^/]+$|^(User|Group
 _NOT_SET_UP = (2, 5)
 #: MySQL blocks a client after 100 unfinished logins, and Galera's state transfer takes any connection for its donor.
 _FRAGILE_PORTS = (3306, 4444, 4567, 4568)
+_FRAGILE_PROGRAMS = {name for profile in PROFILES.values() if profile.has_fragile_port for name in profile.programs}
 #: Ports of the host's own services, such as SSH and exporters, which forward nothing to a managed service.
 _HOST_PORTS = (22, 25, 111, 2224, 3121, 5355, 9100, 9664)
 #: Agents whose monitor tests only that something exists, unless it has this OCF_CHECK_LEVEL.
-_CHECK_LEVELS = {"nginx": 10, "mysql": 10, "Filesystem": 20, "LVM-activate": 10}
+_CHECK_LEVELS = {"nginx": 10, "Filesystem": 20, "LVM-activate": 10}
+_CHECK_LEVELS |= {name: profile.check_level for name, profile in PROFILES.items() if profile.check_level}
 
 
 def check_activity(context: Context) -> list[Check]:
@@ -136,7 +139,7 @@ class _Instance:
         public = [(a, each.port) for each in self.listeners for a in self.addresses if covers(each.host, a)]
         private = [("127.0.0.1", each.port) for each in self.listeners if covers(each.host, "127.0.0.1")]
         address, port = [*public, *private, (self.subject.address, 0)][0]
-        is_fragile = port in _FRAGILE_PORTS or any(each.program in SERVERS["mysql"][1] for each in self.listeners)
+        is_fragile = port in _FRAGILE_PORTS or any(each.program in _FRAGILE_PROGRAMS for each in self.listeners)
         return address, 0 if is_fragile else port
 
     def list_tasks(self) -> Iterator[tuple[Any, ...]]:

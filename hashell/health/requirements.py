@@ -16,6 +16,7 @@ from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
+from hashell.model.workloads import PROFILES, profile_of
 from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG
 from hashell.ra import bundled_agents
 from hashell.ra.fence_agents import candidate_paths
@@ -51,9 +52,7 @@ _MOUNTS = {"Filesystem": "directory", "symlink": "link"}
 SERVERS = {
     "apache": ("80", ("apache2", "httpd")),
     "nginx": ("80", ("nginx",)),
-    "redis": ("6379", ("redis-server", "redis")),
-    **dict.fromkeys(("pgsql", "pgsqlms"), ("5432", ("postgres", "postmaster", "postgresql"))),
-    **dict.fromkeys(("mysql", "mariadb", "galera"), ("3306", ("mysqld", "mariadbd", "mariadb", "mysql"))),
+    **{name: (profile.port, profile.programs) for name, profile in PROFILES.items() if profile.port},
 }
 
 
@@ -132,7 +131,7 @@ class Requirements:
                 yield self._require("tools", primitive, _test_any([path]), str(path), _TOOLS_ADVICE)
             if agent.klass == "ocf":
                 yield from self._list_for_parameters(primitive, agent)
-                if agent.type == libvirt.AGENT:
+                if profile_of(agent).guest_parameter:
                     yield from self._list_for_domain(primitive)
         yield from self._list_for_file_servers(resource)
 
@@ -241,7 +240,7 @@ class Requirements:
         node = self._node
         for primitive in resource.iter("primitive"):
             agent, id = self._query.agent(primitive), primitive.get("id", "")
-            if file_servers.is_nfs_server(agent):
+            if profile_of(agent).grants_delegations:
                 message = f"after a failover to {node}, an NFS client can get a file lock that another still holds"
                 advice = "run sysctl fs.leases-enable=0 there, and set it in /etc/sysctl.d"
                 test = file_servers.build_delegation_test(f"exit {SKIPPED}")

@@ -16,6 +16,7 @@ from hashell.health.prober import Prober
 from hashell.health.requirements import SERVERS
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE
 from hashell.model.secrets import PLACEHOLDER
+from hashell.model.workloads import PROFILES
 from hashell.ra import bundled_agents
 from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.ra.environment import daemon_environment, ocf_environment
@@ -23,8 +24,9 @@ from hashell.ra.systemd import unit_name
 
 #: Agents that contact hosts outside the cluster.
 _OUTSIDE = "aliyun|aws|azure-ev|gcp|ibm|oci|openstack|osc|powervs|dnsupdate|vmware|ping|booth|smb-share"
-#: MySQL's monitor deletes a PID file that may be another node's. LVM rescans all disks. Route needs the virtual IP.
-_UNSAFE = {"monitor": f"{_OUTSIDE}|mysql$|mariadb|galera", "validate-all": f"{_OUTSIDE}|LVM|Route"}
+_INTRUSIVE = [f"{name}$" for name, profile in PROFILES.items() if profile.has_intrusive_monitor]
+#: LVM rescans all disks. Route needs the virtual IP.
+_UNSAFE = {"monitor": "|".join([_OUTSIDE, *_INTRUSIVE]), "validate-all": f"{_OUTSIDE}|LVM|Route"}
 _HISTORY = "status/node_state[@uname='{}']/lrm/lrm_resources/lrm_resource[@id='{}']/lrm_rsc_op"
 _OTHER_UNIT = r"(?!hashell|pacemaker|user@).*\.service"
 _BLANK_NODE = dict.fromkeys(("HA_RSCTMP", "HA_VARRUN", "HASHELL_NODE_NAME"), "/dev/null/none")

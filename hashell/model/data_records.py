@@ -16,6 +16,7 @@ from hashell.model.query import CibQuery
 from hashell.model.start_alone import list_replicated
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
+from hashell.model.workloads import profile_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element as Element
@@ -91,7 +92,7 @@ class RecordReader:
                 found[key] = Record(key, pair.get("value", ""), resource, pair)
         for location in cib.iterfind("configuration/constraints/rsc_location"):
             key = RecordKey("ban", location.get("id", ""))
-            if key.name.startswith(DRBD_BAN_PREFIX) or self._is_pgsql_ban(location):
+            if key.name.startswith(DRBD_BAN_PREFIX) or self._is_agent_ban(location):
                 found[key] = Record(key, _describe_ban(location), _find_banned(cib, location), location)
         return found
 
@@ -128,17 +129,12 @@ class RecordReader:
                 return ident
         return ""
 
-    def _is_pgsql_ban(self, location: Element) -> bool:
-        """Return whether pgsql may have banned a standby whose data has diverged from that of the new primary.
-
-        It runs `crm_resource --ban` on its primitive, and only with synchronous replication on three or more nodes.
-        """
+    def _is_agent_ban(self, location: Element) -> bool:
+        """Return whether an agent may have banned a standby whose data has diverged from that of the new primary."""
         if not location.get("id", "").startswith("cli-ban-") or location.get("rsc") not in self._replicated:
             return False
         query, primitive = self._replicated[location.get("rsc", "")]
-        parameters = query.parameters(primitive)
-        is_synchronous = query.agent(primitive).type == "pgsql" and parameters.get("rep_mode") == "sync"
-        return is_synchronous and len(parameters.get("node_list", "").split()) >= 3
+        return profile_of(query.agent(primitive)).bans_standbys(query.parameters(primitive))
 
 
 def is_recorded_ban(cib: Element, constraint: Element) -> bool:
@@ -304,7 +300,7 @@ def _find_banned(cib: Element, location: Element) -> str:
     members = [
         each for each in query.primitives() if any(part.get("id") == name for part in (each, *each.iterancestors()))
     ]
-    members.sort(key=lambda each: query.agent(each).type != "drbd")
+    members.sort(key=lambda each: not profile_of(query.agent(each)).device)
     return members[0].get("id", "") if members else name
 
 

@@ -9,6 +9,7 @@ from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.start_alone import list_replicated
 from hashell.model.values.scalars import boolean, integer, is_true
+from hashell.model.workloads import PROFILES, profile_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -26,7 +27,7 @@ _SERVED = frozenset({
 _SHAREABLE = frozenset({"cramfs", "cvfs", "erofs", "gfs", "gfs2", "gpfs", "iso9660", "ocfs2", "squashfs"})
 #: The promotable agents that hold no data.
 _DEMONSTRATIONS = (("ocf", "pacemaker", "Stateful"), ("ocf", "heartbeat", "Stateful"))
-_GUESTS = ("lxc", "ManageVE", "VirtualDomain", "vmware", "Xen")
+_GUESTS = ("lxc", "ManageVE", "vmware", "Xen")
 _EXCLUSIVE_STORAGE = (
     "gcp-pd-move", "ICP", "LinuxSCSI", "ManageRAID", "openstack-cinder-volume", "scsi2reservation", "ServeRAID", "sfex",
     "vdo-vol", "ZFS",
@@ -38,9 +39,9 @@ _SUBJECTS = {
     "Filesystem": ("device",),
     "LVM": ("volgrpname",),
     "LVM-activate": ("vgname", "lvname"),
-    "VirtualDomain": ("config",),
     "Xen": ("xmfile",),
     "ZFS": ("pool",),
+    **{name: (profile.guest_parameter,) for name, profile in PROFILES.items() if profile.guest_parameter},
 }
 
 
@@ -83,7 +84,7 @@ def describe_second_instance(query: CibQuery, primitive: _Element) -> str:
         if {"", "auto"}.isdisjoint(_list_values(given, "fstype")):
             return f"{name} would be mounted on several nodes at once, which destroys its data"
         return f"{name} would be mounted on several nodes at once, and its fstype names no cluster file system"
-    if agent.type in _GUESTS:
+    if agent.type in _GUESTS or profile_of(agent).guest_parameter:
         return f"the guest {name} would run on several nodes at once, which destroys the data on its disks"
     if _is_exclusive_storage(query, agent.type, given):
         return f"the storage of {name} would be active on several nodes at once, which destroys its data"
@@ -143,8 +144,8 @@ def _is_exclusive_storage(query: CibQuery, agent: str, given: Attributes) -> boo
         return any(map(is_true, given.possible("exclusive"))) or not uses_dlm(query)
     if agent in ("Raid1", "mdraid"):  # A clustered array needs DLM.
         return not uses_dlm(query) and not _is_always_true(given, "force_clones")
-    if agent == "nfsserver":
-        return any(given.possible("nfs_shared_infodir"))
+    if agent in PROFILES:
+        return any(given.possible(PROFILES[agent].exclusive_parameter))
     return agent in _EXCLUSIVE_STORAGE
 
 

@@ -17,12 +17,14 @@ from hashell.model.query.fencing import has_watchdog_fencing, is_fencing_enabled
 from hashell.model.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
+from hashell.model.workloads import PROFILES
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
 #: Agents, in lower case, that replicate data between the nodes' own disks, even if they are not promotable.
-_REPLICATING_AGENTS = frozenset({"drbd", "drbddisk", "drbd-attr", "galera", "rabbitmq-cluster"})
+_REPLICATING_AGENTS = {"drbddisk", "drbd-attr", "rabbitmq-cluster"}
+_REPLICATING_AGENTS |= {name.lower() for name, profile in PROFILES.items() if profile.always_replicates}
 
 
 class Policy(NamedTuple):

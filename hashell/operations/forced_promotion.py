@@ -8,8 +8,10 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
+from hashell.model.query.agent import read_agent
 from hashell.model.values.ids import base_name
-from hashell.model.workloads.holds import AGENT_TYPE, PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
+from hashell.model.workloads import profile_of
+from hashell.model.workloads.holds import PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
 from hashell.status.dashboard.board_builder import build_board
 
 
@@ -42,10 +44,10 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
     if held:  # the other standbys may lack its commits
         listed = {find_last_primary(cib.root, primitives[0])}
-    is_paf = cib.resource(primitives[0]).get("type") == AGENT_TYPE
+    has_holds = profile_of(read_agent(cib.resource(primitives[0]))).holds_crashed_instances
     outdated = (each for each in list_outdated(cib.root) if each.resource in primitives)
-    disowned = {each.key.node for each in outdated if is_paf or each.key.name.endswith("-data-status")}
-    disowned |= {each for each in listed if is_paf and has_lost_election(cib.root, primitives[0], each)}
+    disowned = {each.key.node for each in outdated if has_holds or each.key.name.endswith("-data-status")}
+    disowned |= {each for each in listed if has_holds and has_lost_election(cib.root, primitives[0], each)}
     if running := sorted(listed.intersection(board.places(name)) - disowned - {node}):
         message = f"{running[0]} has the current data of {name} and is running it, so no write needs to be lost"
         remedy = f"see `why {name} {running[0]}`; if its data is unusable, first run: node standby {running[0]}"
@@ -53,7 +55,7 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     instances = (view for view in board.resources if base_name(view.id) in primitives and node in view.nodes)
     if node not in held and not any(view.serves for view in instances):  # a pending start may still find no data
         raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
-    if is_paf:  # the scheduler then keeps the other standbys out of PAF's election
+    if has_holds:  # the scheduler then keeps the other standbys out of PAF's election
         set_node_attribute(cib, node, f"master-{primitives[0]}", PRIMARY_SCORE)
     for record in records:
         if record.is_replica_list:

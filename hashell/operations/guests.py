@@ -11,9 +11,9 @@ from hashell.client.sources import LiveSource, Source
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
+from hashell.model.workloads import profile_of
 from hashell.operations.harm import Harm, Risk
 from hashell.status.simulation.plan import plan_of
-from hashell.workloads import libvirt
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -50,7 +50,7 @@ def find_unfit_targets(before: _Element, after: _Element, source: Source | None)
 def _list_moves(cib: _Element) -> set[tuple[str, str]]:
     """Return each running guest that the scheduler would move, with its target node."""
     query = CibQuery(cib)
-    guests = {each.get("id") for each in query.primitives() if query.agent(each).type == libvirt.AGENT}
+    guests = {each.get("id") for each in query.primitives() if profile_of(query.agent(each)).guest_parameter}
     changes = plan_of(cib).possible if guests else []
     moves = ((base_name(each.id), each.target) for each in changes if each.kind in ("Migrate", "Move"))
     return {(guest, node) for guest, node in moves if guest in guests}

@@ -11,6 +11,7 @@ from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.query import CibQuery
+from hashell.model.workloads import profile_of
 from hashell.operations.harm import Harm, Risk
 
 if TYPE_CHECKING:
@@ -44,7 +45,7 @@ def _summarize(cib: _Element) -> list[object]:
     found: list[object] = []
     for primitive in query.primitives():
         agent = query.agent(primitive)
-        if agent.klass in _UNIT_CLASSES or agent.type in ("Filesystem", "nfsserver"):
+        if agent.klass in _UNIT_CLASSES or agent.type == "Filesystem" or profile_of(agent).grants_delegations:
             top = [primitive, *primitive.iterancestors("group", "clone", "master", "bundle")][-1]
             is_managed = query.meta(primitive).flag("is-managed", default=True)
             directories = query.parameters(primitive).possible("directory")

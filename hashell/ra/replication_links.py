@@ -13,8 +13,9 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.model.workloads import holds
+from hashell.model.workloads import profile_of
 from hashell.model.workloads.drbd import list_objects
+from hashell.model.workloads.postgresql import PAF
 from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG, PGSQL_AGENT
 from hashell.ra.agent_types import AgentId
 from hashell.ra.registry import AGENT_WORKING_DIRECTORY
@@ -36,7 +37,7 @@ def has_links(agent: AgentId, params: Mapping[str, str]) -> bool:
     """Return whether `end_link` knows the replication links of a resource."""
     if str(agent) == PGSQL_AGENT:
         return params.get("rep_mode", "none") != "none"
-    return str(agent) == DRBD_AGENT or agent.type == holds.AGENT_TYPE
+    return str(agent) == DRBD_AGENT or profile_of(agent) is PAF
 
 
 async def end_link(agent: AgentId, params: Mapping[str, str], node: str) -> bool:

@@ -27,16 +27,8 @@ END {
 """
 
 
-def is_nfs_server(agent: Agent) -> bool:
-    return agent.type == "nfsserver" or _is_unit(agent, "nfs-server", "nfs-kernel-server")
-
-
 def is_samba(agent: Agent) -> bool:
-    return _is_unit(agent, "smb", "smbd")
-
-
-def _is_unit(agent: Agent, *names: str) -> bool:
-    return agent.klass in ("systemd", "service", "lsb") and unit_name(agent.type) in map(unit_name, names)
+    return agent.klass in ("systemd", "service", "lsb") and unit_name(agent.type) in ("smb.service", "smbd.service")
 
 
 def build_delegation_test(otherwise: str) -> str:

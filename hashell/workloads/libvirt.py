@@ -8,7 +8,6 @@ from shlex import quote
 
 from hashell.model.values.scalars import is_true
 
-AGENT = "VirtualDomain"
 #: The units of the daemons that can serve a local connection.
 UNITS = ("libvirtd.service", "virtqemud.service", "virtxend.service")
 #: In seconds. A daemon that its socket starts needs some, and a host must answer all tests within 15.

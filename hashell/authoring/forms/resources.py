@@ -26,12 +26,13 @@ from hashell.model.options.resources import GUEST_OPTIONS, OPERATION_OPTIONS
 from hashell.model.query import Agent, CibQuery
 from hashell.model.secrets import HIDDEN, is_secret, redact_configuration
 from hashell.model.values.durations import parse_interval
+from hashell.model.workloads import PROFILES
 
 # Fence agent parameters that the fencer supplies itself.
 _FENCER_PARAMETERS = ("action", "port", "plug", "method", "nodename")
 _FENCE_FIRST = ("pcmk_host_list", "pcmk_host_map")
 # Agents whose resources can be guest nodes.
-_GUEST_AGENTS = ("VirtualDomain", "Xen", "lxc")
+_GUEST_AGENTS = ("Xen", "lxc", *(name for name, profile in PROFILES.items() if profile.guest_parameter))
 _NEEDS = "node capacity that it needs: cpu=2 memory=4096"
 _SHOWN = 6  # parameters shown initially if none is required or common
 _NAMES = ("start", "stop", "monitor", "promote", "demote")

@@ -14,6 +14,7 @@ from hashell.client.diagnostics import Note, failed
 from hashell.model.query import CibQuery
 from hashell.model.start_alone import list_replicated
 from hashell.model.values.scalars import integer
+from hashell.model.workloads import PROFILES
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.limited_reads import read_text
 
@@ -28,8 +29,8 @@ if TYPE_CHECKING:
 WAIT_FOR_ALL = "quorum.wait_for_all"
 DECLINE = f"to accept the risk instead, run `corosync set {WAIT_FOR_ALL} 0` first"
 _LACKS_OPTION = "pgrep -x corosync >/dev/null && ! corosync-quorumtool -s | grep -q WaitForAll"
-#: Agents that do not promote a replica after its restart until they have compared it with its peers.
-_COMPARING_AGENTS = ("drbd", "galera")
+#: In lower case. A service of the same name compares its replicas too.
+_COMPARING_AGENTS = {name.lower() for name, profile in PROFILES.items() if profile.compares_replicas}
 
 
 def list_trusting_replicas(cib: _Element) -> list[str]:

@@ -13,6 +13,7 @@ from hashell.grammar.constraint_text.dependencies import Link, links_in
 from hashell.grammar.diagnostics import CheckWarning, ImpossibleValue, NoNetwork
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.cib.node_kinds import remote_nodes
+from hashell.model.workloads import PROFILES
 
 if TYPE_CHECKING:
     from hashell.grammar.configuration import Configuration
@@ -24,14 +25,15 @@ _ADDRESS_PARAMETERS = {
     "kamailio": "listen_address",
     "minio": "address",
     "mysql-proxy": "proxy_address",
-    "pgsql": "master_ip",
     "varnish": "listen_address",
     "webserver": "listenaddress",
+    **{name: profile.address_parameter for name, profile in PROFILES.items() if profile.address_parameter},
 }
 # Default listen address of the agents that bind to loopback by default.
 _DEFAULT_ADDRESSES = {"webserver": "127.0.0.1"}
 # Other agents whose server usually needs its address to exist at start.
-_SERVERS = ("apache", "nginx", "haproxy", "mysql", "mariadb", "named", "slapd", "squid", "tomcat", "vsftpd")
+_SERVERS = ["apache", "nginx", "haproxy", "named", "slapd", "squid", "tomcat", "vsftpd"]
+_SERVERS += [name for name, profile in PROFILES.items() if profile.needs_address]
 _IP_AGENTS = ("IPaddr2", "IPaddr")
 _BITS = 32  #: of an IPv4 address
 # Name prefix of the agents that create a network interface.

@@ -8,21 +8,17 @@ from lxml.etree import _Element as Element
 
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.editable_cib import Cib, object_id
+from hashell.model.workloads import profile_of
 
-# Agent type -> parameter with the names of nodes.
-_PARAMETERS = {
-    "AudibleAlarm": "nodelist",
-    "galera": "wsrep_cluster_address",
-    "mariadb": "node_list",
-    "pgsql": "node_list",
-    "rabbitmq-server-ha": "allowed_cluster_nodes",
-}
+# Agent type -> parameter with the names of nodes, for the agents without a profile.
+_PARAMETERS = {"AudibleAlarm": "nodelist", "rabbitmq-server-ha": "allowed_cluster_nodes"}
 
 
 def check_node_lists(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Warn about names in an agent's list of nodes that are not nodes of the cluster, as in a copied example."""
     for element in (each for each in elements if each.tag == "primitive"):
-        parameter = _PARAMETERS.get(config.query.agent(element).type)
+        agent = config.query.agent(element)
+        parameter = profile_of(agent).nodes_parameter or _PARAMETERS.get(agent.type)
         if parameter is None or not config.member_names():
             continue
         nodes = config.node_names()

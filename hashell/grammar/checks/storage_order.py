@@ -11,6 +11,7 @@ from hashell.grammar.checks.start_order import ids_with_ancestors, starts_before
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.dependencies import links_in
 from hashell.grammar.diagnostics import CheckWarning
+from hashell.model.workloads import PROFILES
 
 _MAPPED = "/dev/mapper/"
 # Agent type -> (parameter that names the storage, templates of the paths that it provides). A resource depends on the
@@ -20,9 +21,9 @@ _PROVIDED = {
     "LVM": ("volgrpname", ("/dev/{}", f"{_MAPPED}{{}}-")),
     "LVM-activate": ("vgname", ("/dev/{}", f"{_MAPPED}{{}}-")),
     "Raid1": ("raiddev", ("{}",)),
-    "drbd": ("drbd_resource", ("/dev/drbd/by-res/{}",)),
     "iSCSITarget": ("iqn", ("{}",)),
     "mdraid": ("md_dev", ("{}",)),
+    **{name: (profile.device[0], profile.device[1:]) for name, profile in PROFILES.items() if profile.device},
 }
 
 

@@ -11,6 +11,7 @@ from enum import StrEnum
 from types import MappingProxyType
 
 from hashell.model.query import Agent
+from hashell.model.workloads import profile_of
 
 
 class Trait(StrEnum):
@@ -35,19 +36,16 @@ _HARMLESS = """
 _HARMLESS_UNITS = "apache2 caddy envoy haproxy hitch httpd lighttpd nginx pound traefik varnish"
 _OWN = "webserver"
 
-#: Disks, file systems, targets and exports, databases and virtual machines, wherever they keep their files.
+#: Disks, file systems, targets and exports, databases and virtual machines that have no profile.
 _DATA = """
-    AoEtarget clvm controld crypt drbd Evmsd EvmsSCC exportfs Filesystem gcp-pd-move ICP iscsi
-    iSCSILogicalUnit iSCSITarget LinuxSCSI LVM LVM-activate lvmlockd ManageRAID mdraid minio mpathpersist nfsnotify
-    nfsserver nvmet-namespace nvmet-port nvmet-subsystem openstack-cinder-volume oraasm Raid1 scsi2reservation
-    ServeRAID sfex sg_persist smb-share vdo-vol ZFS
-    db2 galera mariadb mysql oracle pgsql rabbitmq-cluster rabbitmq-server-ha redis SAPDatabase slapd sybaseASE
-    pgsqlms SAPHana SAPHanaController VirtualDomain vmware Xen
+    AoEtarget clvm controld crypt Evmsd EvmsSCC Filesystem gcp-pd-move ICP iscsi iSCSILogicalUnit iSCSITarget LinuxSCSI
+    LVM LVM-activate lvmlockd ManageRAID mdraid minio mpathpersist nvmet-namespace nvmet-port nvmet-subsystem
+    openstack-cinder-volume oraasm Raid1 scsi2reservation ServeRAID sfex sg_persist smb-share vdo-vol ZFS
+    db2 oracle rabbitmq-cluster rabbitmq-server-ha SAPDatabase SAPHana SAPHanaController slapd sybaseASE vmware Xen
 """
 _DATA_UNITS = """
-    drbd etcd influxdb iscsi mariadb minio mongod mongodb mysql mysqld nfs-kernel-server nfs-server open-iscsi
-    postgresql rabbitmq-server redis redis-server rtslib-fb-targetctl slapd smb smbd target tgt tgtd
-    valkey valkey-server
+    etcd influxdb iscsi minio mongod mongodb open-iscsi rabbitmq-server rtslib-fb-targetctl slapd smb smbd target
+    tgt tgtd
 """
 _MOUNTS = (".mount", ".automount", ".swap")
 
@@ -69,12 +67,14 @@ _TRAITS = MappingProxyType(_table())
 
 def trait_of(agent: Agent) -> Trait:
     """Classify an agent by whether it may safely fail over on lease expiry, before fencing."""
+    if profile_of(agent).workload:
+        return Trait.DATA
     kind, provider, name = agent
     if kind == "ocf":
         return _TRAITS.get(("", name)) or _TRAITS.get((provider, name), Trait.UNKNOWN)
     if kind in ("systemd", "service", "lsb"):
         unit = name.removesuffix(".service").partition("@")[0]
-        if name.endswith(_MOUNTS) or unit.rstrip("-.0123456789") in _DATA_UNITS.split():  # e.g. postgresql-16
+        if name.endswith(_MOUNTS) or unit.rstrip("-.0123456789") in _DATA_UNITS.split():
             return Trait.DATA
         return _TRAITS.get(("systemd", unit), Trait.UNKNOWN)
     return Trait.UNKNOWN

@@ -1,9 +1,21 @@
-"""Parses the state of a DRBD 9 resource, as `drbdsetup events2 --now` prints it."""
-
-from __future__ import annotations
+"""The profile of DRBD, and a parser for the state of a DRBD 9 resource as `drbdsetup events2 --now` prints it."""
 
 import re
 
+from hashell.model.workloads.profile import Profile
+
+DRBD = Profile(
+    "drbd",
+    services=("drbd",),
+    tools=("cibadmin", "crmadmin"),  # the kernel calls the fence-peer handler
+    device=("drbd_resource", "/dev/drbd/by-res/{}"),
+    always_replicates=True,
+    compares_replicas=True,
+    scores_standbys=True,
+    has_write_timeout=lambda *_: True,
+)
+PROFILES = {"drbd": DRBD}
+DRBD_CONFIG = "/etc/drbd.conf"
 #: A regular expression for the values of DRBD's `quorum` that one host cannot reach alone.
 SAFE_QUORUM = "majority|all|[2-9]|[1-9][0-9]"
 

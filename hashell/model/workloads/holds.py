@@ -9,7 +9,6 @@ from lxml import etree
 
 from hashell.model.replica_list import read_lists, split_nodes
 
-AGENT_TYPE = "pgsqlms"
 _HOLD_REASON = "is forbidden for PostgreSQL 12 and above"
 PRIMARY_SCORE = "1001"
 _LOSER_SCORE = "1"

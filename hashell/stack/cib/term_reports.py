@@ -15,6 +15,7 @@ from hashell.model.start_alone import list_replicated, read_mode
 from hashell.model.survivor_record import Mode
 from hashell.model.values.scalars import is_true
 from hashell.model.witness import ANY_TERM, WitnessState
+from hashell.model.workloads import profile_of
 from hashell.stack.cib.effects import ReportTerm
 from hashell.stack.effects import Effect
 
@@ -28,7 +29,7 @@ def may_write_alone(cib: etree._Element, members: Collection[str]) -> bool:
     query = CibQuery(cib)
     replicated = list(list_replicated(query))
     uses_drbd = any(pair.get("value", "").startswith("/dev/drbd") for pair in cib.iterfind("configuration//nvpair"))
-    if uses_drbd and not any(query.agent(each).type == "drbd" for each in replicated):
+    if uses_drbd and not any(profile_of(query.agent(each)).device for each in replicated):
         return True  # DRBD 9 needs no agent, because it promotes a device that is opened.
     names = {primitive.get("id", "") for primitive in replicated}
     if not names:

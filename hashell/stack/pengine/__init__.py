@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.operations.digests import operation_digests
     from hashell.stack.pengine.operations.op_config import configured_ops, find_op, op_meta, parse_on_fail
     from hashell.stack.pengine.operations.parameters import parameters
-    from hashell.stack.pengine.replica_lists import find_list, is_outdated, is_paf
+    from hashell.stack.pengine.replica_lists import find_list, has_holds, is_outdated
     from hashell.stack.pengine.resource_queries import ACTIVE, current_node, is_active, role_of, single_location
     from hashell.stack.pengine.transition_summary import ResourceChange, resource_changes
     from hashell.stack.pengine.unpack import effective_now, unpack_cluster
@@ -111,7 +111,7 @@ __all__ = [
     "is_disabled",
     "is_node_available",
     "is_outdated",
-    "is_paf",
+    "has_holds",
     "name_key",
     "new_working_set",
     "op_meta",
@@ -159,7 +159,7 @@ _EXPORTS = {
     "operations.digests": ("operation_digests",),
     "operations.op_config": ("configured_ops", "find_op", "op_meta", "parse_on_fail"),
     "operations.parameters": ("parameters",),
-    "replica_lists": ("find_list", "is_outdated", "is_paf"),
+    "replica_lists": ("find_list", "is_outdated", "has_holds"),
     "resource_queries": ("ACTIVE", "current_node", "is_active", "role_of", "single_location"),
     "transition_summary": ("ResourceChange", "resource_changes"),
     "unpack": ("effective_now", "unpack_cluster"),

@@ -5,16 +5,17 @@ docs/internals/replicas.md gives the rules, and tests/spin/replicas.pml checks t
 
 from __future__ import annotations
 
-from itertools import islice
 from typing import TYPE_CHECKING
 
+from hashell.model.query.agent import read_agent
 from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, read_former_list, split_nodes
 from hashell.model.values.scalars import boolean
-from hashell.model.workloads import holds
+from hashell.model.workloads import holds, profile_of
 from hashell.stack.pengine.enums import Role, Variant
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of, single_location
 
 if TYPE_CHECKING:
+    from hashell.model.workloads.profile import Profile
     from hashell.stack.pengine.data_model import Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
@@ -71,7 +72,7 @@ def _has_primary_returned(ws: WorkingSet, clone: Resource, name: str) -> bool:
     if ws.in_maintenance or node.maintenance or any(map(_is_unmanaged_on_purpose, clone.leaves())):
         return False  # An administrator may have switched over, and some agents' probes do not show the role.
     # PAF's election is part of the promotion, and may not have confirmed the recorded node.
-    return not is_paf(clone) or holds.find_last_primary(ws.cib, name) == node.name
+    return not has_holds(clone) or holds.find_last_primary(ws.cib, name) == node.name
 
 
 def read_list(ws: WorkingSet, clone: Resource) -> list[str] | None:
@@ -154,7 +155,7 @@ def list_election_rivals(ws: WorkingSet, clone: Resource) -> list[Resource]:
     A mere standby gets no such help, because an unlisted one may really have confirmed a commit that it lacks.
     """
     listed = read_list(ws, clone)
-    if listed is None or len(listed) != 1 or not is_paf(clone) or _list_promoted(clone):
+    if listed is None or len(listed) != 1 or not has_holds(clone) or _list_promoted(clone):
         return []
     if not holds.has_primary_score(ws.cib, find_list(ws, clone)[0], listed[0]):
         return []
@@ -170,7 +171,7 @@ def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
     Another replica may have commits that it lacks, and take no part in PAF's election because it is held. A
     node gives its vote before its probe shows that.
     """
-    if not is_paf(clone) or find_primary(ws, clone) is not None:
+    if not has_holds(clone) or find_primary(ws, clone) is not None:
         return False
     name, listed = find_list(ws, clone)
     members = [each for each in ws.nodes if each.online and each.name in (listed or "").split()]
@@ -181,6 +182,11 @@ def is_withheld(ws: WorkingSet, clone: Resource, node: Node) -> bool:
     return (is_unknown or is_held) and node.name != holds.find_last_primary(ws.cib, name)
 
 
-def is_paf(clone: Resource) -> bool:
-    """Return whether the agent of a clone's first primitive, after which its list is named, is PAF."""
-    return any(leaf.xml.get("type") == holds.AGENT_TYPE for leaf in islice(clone.leaves(), 1))
+def list_profiles(clone: Resource) -> list[Profile]:
+    """Return the profiles of the primitives in a clone's first instance. Their XML includes their templates."""
+    return [profile_of(read_agent(leaf.xml)) for leaf in (clone.children[0] if clone.children else clone).leaves()]
+
+
+def has_holds(clone: Resource) -> bool:
+    """Return whether `resource guard` holds crashed instances of the primitive after which a clone's list is named."""
+    return any(profile.holds_crashed_instances for profile in list_profiles(clone)[:1])

@@ -14,8 +14,8 @@ from hashell.stack.pengine import (
     TicketLoss,
     Variant,
     WorkingSet,
+    has_holds,
     is_disabled,
-    is_paf,
     parse_role,
     threshold_reached,
 )
@@ -99,7 +99,7 @@ def find_unscored_replicas(ws: WorkingSet) -> Iterator[Problem]:
             nodes = abbreviate_names(sorted(node.name for node in replicas))
             what = f"no replica of {top.id} can be promoted: its promotion score is missing or negative on {nodes}"
             yield Problem(what, f"why {top.id}", "; check their replication, and see {}", "resource", top.id)
-        for name in sorted(name for name, value in scores if value < 0) if is_paf(top) else ():
+        for name in sorted(name for name, value in scores if value < 0) if has_holds(top) else ():
             what = f"{top.id} on {name} does not follow the primary, so it cannot be promoted"
             standby = f"`node standby {name}` (which moves all resources off that node)"
             advice = f"; if it does not catch up, run {standby}, {{}} and `node online {name}`"

@@ -10,7 +10,7 @@ from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
 from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held
-from hashell.stack.pengine import Role, current_node, find_list, is_outdated, is_paf, parse_role, promotion_score
+from hashell.stack.pengine import Role, current_node, find_list, has_holds, is_outdated, parse_role, promotion_score
 from hashell.stack.pengine.decision_log import Kind
 from hashell.status.why.action_dependencies import (
     blocked_start_causes,
@@ -174,7 +174,7 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
 def _is_disowned_by_paf(case: SchedulerDecisions, clone: Resource, node: Node) -> bool:
     """Return whether PAF's last primary has a negative score, which only an outdated primary can have given it."""
     holders = split_nodes(find_list(case.ws, clone)[1] or "")
-    if not is_paf(clone) or holders[:1] != [node.name]:
+    if not has_holds(clone) or holders[:1] != [node.name]:
         return False
     leaves = list(clone.leaves())
     has_primary = any(Role.PROMOTED in (leaf.orig_role, leaf.next_role) for leaf in leaves)
@@ -200,7 +200,7 @@ def _outdated_cause(case: SchedulerDecisions, rsc: Resource, node: Node) -> Caus
     is_placed = any(leaf.next_node in nodes for leaf in clone.leaves())
     promotions = (op for op in case.ws.failed if op.get("operation") == "promote" and op.get("uname") in holders)
     has_failed = any(base_name(op.get("rsc_id", "")) == rsc.xml_id() for op in promotions)
-    if has_failed and is_paf(clone) and all(has_lost_election(case.original, name, each) for each in holders):
+    if has_failed and has_holds(clone) and all(has_lost_election(case.original, name, each) for each in holders):
         text += "; but PAF refuses the promotion, because another standby reports a later position"
         return Cause(
             kind="outdated-data", node=node.name, text=text, first=describe_comparison(node.name), remedy=remedy

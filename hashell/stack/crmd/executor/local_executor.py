@@ -17,6 +17,7 @@ from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, is_from_failover_plan
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.result_codes import ExecStatus
+from hashell.model.workloads import profile_of
 from hashell.ra.agent_types import NEVER_PAUSED, AgentId
 from hashell.ra.virtual_ip.address_guard import SILENCED
 from hashell.stack.crmd.context import Context
@@ -28,8 +29,6 @@ from hashell.stack.crmd.executor.start_guard import StartGuard
 
 # Transition key of operations that belong to no transition.
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
-# The only agent that can show that a guest has never been handed over. Others report a paused guest as running.
-_LIBVIRT_AGENT = "VirtualDomain"
 # The check waits for the end of libvirt's job, and a call to libvirt can wait 30 s for that job's lock.
 _SOURCE_CHECK_MS = 120_000
 
@@ -268,7 +267,7 @@ class LocalExecutor(NodeExecutor):
             self._finish_source_check(token, done)
             return
         resource = self.state.resources.get(done.resource)
-        if token in self._abandoned and done.failed and resource is not None and resource.agent.type == _LIBVIRT_AGENT:
+        if token in self._abandoned and done.failed and resource and profile_of(resource.agent).guest_parameter:
             self._check_source(token, done, resource)
             return
         if resource is not None and is_from_failover_plan(done) and not done.removed:

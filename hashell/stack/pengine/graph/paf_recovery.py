@@ -12,7 +12,7 @@ from hashell.model.replica_list import DC_VERSION
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine.enums import Act, Variant
-from hashell.stack.pengine.replica_lists import is_paf
+from hashell.stack.pengine.replica_lists import has_holds
 from hashell.stack.pengine.unpack.history.entry import Entry
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ def skip_paf_demotions(ws: WorkingSet) -> None:
     """Turn each such demotion into a pseudo-action, which keeps its notifications and orderings."""
     if not ws.failed or ws.options.get("dc-version") != DC_VERSION:
         return
-    clones = (each for each in ws.resources if each.variant == Variant.CLONE and each.promotable and is_paf(each))
+    clones = (each for each in ws.resources if each.variant == Variant.CLONE and each.promotable and has_holds(each))
     for clone in clones:
         for instance in clone.children:
             demotion = _find_demotion_in_place(instance)

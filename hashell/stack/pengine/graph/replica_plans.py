@@ -17,12 +17,13 @@ from hashell.stack.pengine.replica_lists import (
     find_healthy_node,
     find_list,
     find_primary,
+    has_holds,
     has_upkeep,
-    is_paf,
     is_tracked,
     is_withheld,
     list_outdated_primaries,
     list_primitives,
+    list_profiles,
 )
 from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_nodes, role_of
 
@@ -30,12 +31,6 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.data_model import Action, Node, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
-#: Agents that remove the promotion score of a replica that is behind. Others, such as MariaDB's, score no standby.
-_SCORING_AGENTS = ("drbd",)
-#: Agents that record themselves which standby is current. Its score can be negative until it has won their election.
-_RECORDING_AGENTS = ("pgsql",)
-#: Agents that score only the winner of an election, and break a tie without regard to the list.
-_ELECTING_AGENTS = ("mariadb",)
 _ELECTED_SCORE = "100"
 #: The releases that ignore the lists. Pacemaker and the releases before 1.4.1 report none.
 _OLDER_RELEASES = {None, "1.4.1"}
@@ -96,6 +91,8 @@ class _Replicas:
         self._name, self._listed = find_list(ws, clone)
         self._stored = ws.replica_lists.get(self._name)
         self._instances = {node: each for each in clone.children for node in location_nodes(each, ACTIVE)}
+        self._profiles = list_profiles(clone)
+        self._has_election = any(each.elects_primary for each in self._profiles)
         self._primary = find_primary(ws, clone)
         self._is_primary_staying = self._primary is not None and not _has_action(self._primary, "demote", "stop")
 
@@ -106,8 +103,8 @@ class _Replicas:
         plan = ListPlan(self._name, self._stored, self._stored, tuple(list_primitives(clone)))
         plan = plan._replace(assigned=assigned, needs_commit=needs_commit, needs_review=_has_action(clone, "promote"))
         recorded = self._ws.recorded_primaries.get(self._name, "")
-        plan = plan._replace(starts_with_primary=is_paf(clone), stored_primary=recorded, wanted_primary=recorded)
-        knows_latest = self._has_agent((*_SCORING_AGENTS, *_RECORDING_AGENTS, *_ELECTING_AGENTS))
+        plan = plan._replace(starts_with_primary=has_holds(clone), stored_primary=recorded, wanted_primary=recorded)
+        knows_latest = self._has_election or any(each.scores_standbys or each.records_status for each in self._profiles)
         plan = plan._replace(records_primary=not knows_latest, has_upkeep=has_upkeep(self._ws), may_change=may_change)
         former = read_former_list(self._ws.cib, self._name)
         plan = plan._replace(stored_former=former, wanted_former=self._choose_former(former) if may_change else former)
@@ -118,10 +115,10 @@ class _Replicas:
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
             if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
                 return plan._replace(needs_review=True)  # a probe with the expected result starts no transition
-            if self._has_agent(_ELECTING_AGENTS) and _list_actions(clone):
+            if self._has_election and _list_actions(clone):
                 return plan._replace(needs_review=True)  # the only listed node gets its score once it has started
             return plan._replace(misplaced_score=self._find_misplaced_score())
-        if is_paf(clone) and any(map(_has_older_release, self._instances)):
+        if has_holds(clone) and any(map(_has_older_release, self._instances)):
             return plan._replace(wanted=None)  # `resource guard` concludes from a list that any DC respects its holds
         listed = self._list_remaining(primary_node)
         wanted = format_nodes(listed, primary_node.name if plan.starts_with_primary else "")
@@ -191,19 +188,18 @@ class _Replicas:
         instance = self._instances[node]
         if find_healthy_node(instance) is not node or not instance.managed or _list_actions(instance):
             return False
-        return not self._is_behind(instance, node) and (
-            promotion_score(instance, node)[1] or not self._has_agent(_SCORING_AGENTS)
-        )
+        needs_score = any(each.scores_standbys for each in self._profiles)
+        return not self._is_behind(instance, node) and (promotion_score(instance, node)[1] or not needs_score)
 
     def _is_behind(self, instance: Resource, node: Node) -> bool:
-        return promotion_score(instance, node)[0] < 0 and not self._has_agent(_RECORDING_AGENTS)
+        return promotion_score(instance, node)[0] < 0 and not any(each.records_status for each in self._profiles)
 
     def _find_misplaced_score(self) -> tuple[str, ...]:
         """Return the score of an unlisted node that an agent has elected, and a listed node to give it to.
 
         The only listed node gets a score without an election, for which the agent would await an outdated replica.
         """
-        if self._stored is None or not self._has_agent(_ELECTING_AGENTS):
+        if self._stored is None or not self._has_election:
             return ()
         healthy = {node: each for node, each in self._instances.items() if find_healthy_node(each) is node}
         scores = {node.name: promotion_score(each, node)[0] for node, each in healthy.items()}
@@ -215,6 +211,3 @@ class _Replicas:
         if not (listed and elected) or set(listed) & set(elected):
             return ()
         return f"master-{self._name}", str(scores[elected[0]]), elected[0], listed[0]
-
-    def _has_agent(self, types: tuple[str, ...]) -> bool:
-        return any(leaf.xml.get("type") in types for leaf in self._clone.leaves())

@@ -71,8 +71,8 @@ def merge_records(current: Element, wanted: Element, overrides: Collection[Recor
 
 def may_differ(before: Element, after: Element) -> bool:
     """Return False if two CIBs certainly have the same records. Most edits are answered by this quick test."""
-    bans = "configuration/constraints/rsc_location[starts-with(@id, $drbd) or starts-with(@id, 'cli-ban-')]"
-    if any(cib.xpath(bans, drbd=DRBD_BAN_PREFIX) for cib in (before, after)):
+    bans = "configuration/constraints/rsc_location[starts-with(@id, $prefix) or starts-with(@id, 'cli-ban-')]"
+    if any(cib.xpath(bans, prefix=DRBD_BAN_PREFIX) for cib in (before, after)):
         return True
     old, new = (
         [(key, _parent(pair).get("id"), pair.get("id"), pair.get("value")) for key, pair in list_pairs(cib)]

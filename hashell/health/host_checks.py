@@ -14,17 +14,12 @@ from hashell.client.host import Host, last_line
 from hashell.client.ssh import choose_hint_login
 from hashell.deploy.host_setup.clocks import CLOCK_REMEDY, describe_skew
 from hashell.grammar.checks.value_types import is_address
-from hashell.health.requirements import (
-    SKIPPED,
-    Requirement,
-    Requirements,
-    list_daemon_requirements,
-    list_storage_requirements,
-)
+from hashell.health.requirements import Requirement, Requirements, list_daemon_requirements, list_storage_requirements
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.problem import abbreviate_names
+from hashell.workloads.needs import SKIPPED
 
 if TYPE_CHECKING:
     from hashell.health.context import Context

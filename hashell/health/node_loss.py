@@ -13,8 +13,8 @@ from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.replica_list import find_current_nodes
 from hashell.model.values.ids import base_name
+from hashell.model.workloads import profile_of
 from hashell.stack.pengine import Resource, Variant
-from hashell.status.dashboard.inactive_resources import LATE_SCORING_AGENTS
 from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.simulation.fault_tolerance import PROMOTED, SELF_FENCING, FaultSimulator, Outcome, with_bans
 
@@ -60,8 +60,10 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
 
 def _find_late_scored_replicas(context: Context) -> Iterator[tuple[str, str]]:
     """Yield (resource, node) for healthy unpromoted instances whose agent sets promotion scores late."""
+    query = context.query
+    late = {each.get("id") for each in query.primitives() if profile_of(query.agent(each)).elects_primary}
     for view in context.board.resources:
-        if view.agent in LATE_SCORING_AGENTS and view.role == "Unpromoted" and not view.failed:
+        if base_name(view.id) in late and view.role == "Unpromoted" and not view.failed:
             yield from ((base_name(view.id), node) for node in view.nodes)
 
 

@@ -17,30 +17,26 @@ from hashell.model.query import CibQuery
 from hashell.model.query.agent import Agent
 from hashell.model.query.fencing import WATCHDOG_AGENT
 from hashell.model.workloads import PROFILES, profile_of
-from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG
 from hashell.ra import bundled_agents
 from hashell.ra.fence_agents import candidate_paths
 from hashell.ra.systemd import unit_name
 from hashell.ra.tool_wrappers import SBIN
 from hashell.settings import NodeSettings
 from hashell.stack.supervisor.installation import ACCESS_ADVICE, ACCESS_TEST
-from hashell.workloads import file_servers, libvirt
-from hashell.workloads.drbd import build_handler_test, build_installation_test, build_quorum_test
+from hashell.workloads import file_servers
+from hashell.workloads.checks import NEEDS
+from hashell.workloads.needs import SKIPPED, TOOLS_ADVICE, Placement
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: Tools that are called from outside an agent's PATH: by the kernel for DRBD's handler, else by absolute path.
+#: Tools that agents without a profile call by their absolute path.
 _TOOLS = {
-    DRBD_AGENT: ("cibadmin", "crmadmin"),
     "ocf:heartbeat:powervs-move-ip": ("crm_attribute",),
     "ocf:suse:SAPHana": ("crm_attribute",),
     "ocf:suse:SAPHanaController": ("crm_attribute",),
     "stonith:fence_scsi": ("corosync-cmapctl",),
 }
-#: The exit status of a shell test that does not apply to a host, and so neither passes nor fails.
-SKIPPED = "77"
-_TOOLS_ADVICE = "install the package hashell-tools there, or run `cluster install-tools` there"
 #: The customary names of OCF parameters for paths that must exist before the start.
 _PATHS = (
     "binary", "bindir", "binfile", "binpath", "conffile", "config", "configfile", "docroot", "drbdconf", "httpd",
@@ -88,7 +84,7 @@ class Requirements:
         self._has_managed_disks = any(
             agent.startswith(("iscsi", "open-iscsi", "multipath")) for agent in agents.values()
         )
-        self._libvirt_units = [unit for unit in map(unit_name, agents.values()) if unit in libvirt.UNITS]
+        self._units = [unit_name(agent) for agent in agents.values()]
         self._has_managed_interfaces = may_have_unknown_interfaces(Cib(query.root))
 
     def list_for_node(self, eligible: Mapping[str, Collection[str]], *, at_boot: bool) -> Iterator[Requirement]:
@@ -127,12 +123,11 @@ class Requirements:
         for primitive in resource.iter("primitive"):
             agent = self._query.agent(primitive)
             yield from self._list_for_agent(primitive, agent)
-            for path in (self._tools / tool for tool in _TOOLS.get(agent.spec, ())):
-                yield self._require("tools", primitive, _test_any([path]), str(path), _TOOLS_ADVICE)
+            for path in (self._tools / tool for tool in _TOOLS.get(agent.spec, profile_of(agent).tools)):
+                yield self._require("tools", primitive, _test_any([path]), str(path), TOOLS_ADVICE)
             if agent.klass == "ocf":
                 yield from self._list_for_parameters(primitive, agent)
-                if profile_of(agent).guest_parameter:
-                    yield from self._list_for_domain(primitive)
+                yield from self._list_for_workload(primitive, agent)
         yield from self._list_for_file_servers(resource)
 
     def list_for_boot(self, resource: _Element, *, is_movable: bool) -> Iterator[Requirement]:
@@ -188,17 +183,6 @@ class Requirements:
                 # Some agents accept a program with arguments.
                 is_command = _test_any([Path(values[name].split()[0])], "-f")
                 yield self._require_path(primitive, quote(values[name]), "-e", f"the {name} path", is_command)
-        if agent.spec == DRBD_AGENT:
-            config = values.get("drbdconf") or DRBD_CONFIG
-            test = build_installation_test(config)
-            yield self._require("tools", primitive, test, "the handler drbd_fence_peer", _TOOLS_ADVICE)
-            test = build_handler_test(config, self._node, self._attributes)
-            name = "a node attribute for DRBD's fence-peer handler, which takes the host name for the node name"
-            advice = "give each node its own value of an attribute, and add `--fencing-attribute NAME` to the handler"
-            yield self._require("tools", primitive, test, name, advice)
-            test = build_quorum_test(config, values.get("drbd_resource") or "")
-            advice = "set `quorum majority` in the options of the DRBD resource on all hosts, and run `drbdadm adjust`"
-            yield self._require("tools", primitive, test, "DRBD's own quorum, which a third DRBD host requires", advice)
         disk = values.get("device", "")
         is_fixed = agent.type == "Filesystem" and disk.startswith("/dev/") and is_self_contained(self._query, primitive)
         is_fixed |= disk.startswith(("/dev/disk/by-id/wwn-", "/dev/disk/by-id/scsi-"))
@@ -209,32 +193,17 @@ class Requirements:
             test = f"ip link show dev {quote(nic)}"
             yield self._require("files", primitive, test, f"the network interface {nic}", "configure it there")
 
-    def _list_for_domain(self, primitive: _Element) -> Iterator[Requirement]:
-        domain = libvirt.Domain(self._query.parameters(primitive, self._attributes), f"exit {SKIPPED}")
-        if not domain.is_local:
+    def _list_for_workload(self, primitive: _Element, agent: Agent) -> Iterator[Requirement]:
+        if not (list_needs := NEEDS.get(profile_of(agent).workload)):
             return
-        require = partial(self._require, "libvirt", primitive)
-        # A connection must not start a daemon that the cluster has stopped.
-        guards = "".join(f"systemctl -q is-active {unit} || exit {SKIPPED}; " for unit in self._libvirt_units)
-        answers, to_start = guards + domain.build_daemon_test(), "define and start it there with virsh"
-        yield require(answers, "a running libvirt", "install, unmask and start libvirtd there")
-        # The cluster may yet provide a disk: on a file system that is not mounted now, or as a device.
-        excuses = [
-            f'"$(realpath -m {quote(path)})"/*) ! mountpoint -q {quote(path)};; ' for path in self._mounts if path
-        ]
-        is_independent = is_self_contained(self._query, primitive)
-        if not is_independent:
-            excuses.append("/dev/*) true;; ")
-        test = domain.build_disk_test(f'case "$(realpath -m "$p")" in {"".join(excuses)}*) false;; esac')
-        if self._has_hidden_mounts and not is_independent:
-            yield require(test, "a disk", "ignore this if the cluster mounts it", State.NOTE)
-        else:
-            yield require(test, "a disk", "mount or attach the shared storage there")
-        if is_independent:
-            yield require(domain.build_pool_test(), "an active storage pool", to_start)._replace(after=answers)
-        if is_independent or not self._has_managed_interfaces:
-            yield require(domain.build_bridge_test(), "a bridge or network interface", "configure it there")
-        yield require(domain.build_network_test(), "an active virtual network", to_start)._replace(after=answers)
+        placement = Placement(self._node, self._attributes, self._mounts, self._units)
+        if not is_self_contained(self._query, primitive):
+            placement = placement._replace(awaits_devices=True, awaits_mounts=self._has_hidden_mounts)
+            placement = placement._replace(awaits_interfaces=self._has_managed_interfaces)
+        for need in list_needs(self._query.parameters(primitive, self._attributes), placement):
+            state = State.PROBLEM if need.is_certain else State.NOTE
+            required = self._require(need.check, primitive, need.test, need.name, need.advice, state)
+            yield required._replace(after=need.after)
 
     def _list_for_file_servers(self, resource: _Element) -> Iterator[Requirement]:
         node = self._node
@@ -243,14 +212,13 @@ class Requirements:
             if profile_of(agent).grants_delegations:
                 message = f"after a failover to {node}, an NFS client can get a file lock that another still holds"
                 advice = "run sysctl fs.leases-enable=0 there, and set it in /etc/sysctl.d"
-                test = file_servers.build_delegation_test(f"exit {SKIPPED}")
+                test = file_servers.DELEGATION_TEST
                 yield Requirement(test, Check("nfs-locks", State.PROBLEM, message, advice, node, id))
             elif file_servers.is_samba(agent):
                 message = f"Samba on {node} acknowledges writes that a failover of {id} loses"
                 advice = "set sync always = yes for these shares in smb.conf there, and leave strict sync on"
-                test = file_servers.build_sync_test(
-                    () if self._has_hidden_mounts else sorted(filter(None, self._mounts))
-                )
+                mounts = [] if self._has_hidden_mounts else sorted(filter(None, self._mounts))
+                test = file_servers.build_sync_test(mounts)
                 yield Requirement(test, Check("samba-sync", State.PROBLEM, message, advice, node, id))
 
     def _require_path(self, primitive: _Element, word: str, flag: str, name: str, unless: str) -> Requirement:

@@ -8,7 +8,6 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
-from hashell.model.query.agent import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
@@ -44,7 +43,7 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
     if held:  # the other standbys may lack its commits
         listed = {find_last_primary(cib.root, primitives[0])}
-    has_holds = profile_of(read_agent(cib.resource(primitives[0]))).holds_crashed_instances
+    has_holds = profile_of(cib.query.agent(cib.resource(primitives[0]))).holds_crashed_instances
     outdated = (each for each in list_outdated(cib.root) if each.resource in primitives)
     disowned = {each.key.node for each in outdated if has_holds or each.key.name.endswith("-data-status")}
     disowned |= {each for each in listed if has_holds and has_lost_election(cib.root, primitives[0], each)}

@@ -14,9 +14,8 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.model.workloads import profile_of
-from hashell.model.workloads.drbd import list_objects
-from hashell.model.workloads.postgresql import PAF
-from hashell.model.write_timeouts import DRBD_AGENT, DRBD_CONFIG, PGSQL_AGENT
+from hashell.model.workloads.drbd import DRBD, DRBD_CONFIG, list_objects
+from hashell.model.workloads.postgresql import PAF, PGSQL
 from hashell.ra.agent_types import AgentId
 from hashell.ra.registry import AGENT_WORKING_DIRECTORY
 from hashell.ra.subprocess_runner import RunningProcess
@@ -35,15 +34,15 @@ class LinkError(Exception):
 
 def has_links(agent: AgentId, params: Mapping[str, str]) -> bool:
     """Return whether `end_link` knows the replication links of a resource."""
-    if str(agent) == PGSQL_AGENT:
+    if profile_of(agent) is PGSQL:
         return params.get("rep_mode", "none") != "none"
-    return str(agent) == DRBD_AGENT or profile_of(agent) is PAF
+    return profile_of(agent) in (DRBD, PAF)
 
 
 async def end_link(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
     """End a running resource's link to a fenced node, and return whether it had one. Raises LinkError."""
     try:
-        if str(agent) != DRBD_AGENT:
+        if profile_of(agent) is not DRBD:
             return await _terminate_wal_sender(agent, params, node)
         version = PROC_DRBD.read_text()
         if version.startswith("version: 9."):
@@ -135,7 +134,7 @@ async def _require_silence(source: str, address: str, port: int) -> None:
 
 async def _terminate_wal_sender(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
     """End the process that sends WAL to a node. Both agents make a standby connect under its node's name."""
-    if str(agent) == PGSQL_AGENT:
+    if profile_of(agent) is PGSQL:
         psql, user = params.get("psql") or "/usr/bin/psql", params.get("pgdba")
         host, database = params.get("pghost") or params.get("socketdir"), params.get("pgdb") or "template1"
     else:

@@ -31,9 +31,6 @@ def build_local_job(primitive: etree._Element, action: str, timeout: float) -> A
     Rules in the resource's parameters are evaluated for this host and the current time.
     """
     query, name = CibQuery(primitive, host_now()), local_hostname()
-    attributes = {"#uname": name}
-    for node in query.root.iterfind("configuration/nodes/node"):
-        if node.get("uname") == name:
-            attributes.update(query.attributes(node, "instance_attributes"))
+    attributes = query.node_attributes(name)
     parameters = dict(query.parameters(primitive, attributes))
     return AgentJob(AgentId(*query.agent(primitive)), primitive.get("id", ""), action, timeout, params=parameters)

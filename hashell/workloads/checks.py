@@ -1,27 +1,72 @@
-"""Compares the write timeouts on a host with the time that the cluster needs to fence a node."""
+"""The checks of any workload on a host: what it needs there, and whether its write timeouts outlast a fencing."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from math import ceil
+from typing import NamedTuple
 
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.timing_checks import NodeTiming, UnsafeTiming
-from hashell.model.write_timeouts import (
-    DRBD_AGENT,
-    PGSQL_AGENT,
-    Primary,
-    WriteTimeout,
-    check_write_timeout,
-    find_primaries,
-)
+from hashell.model.workloads import profile_of
 from hashell.settings import NodeSettings
-from hashell.workloads import drbd, mariadb, postgresql
+from hashell.workloads import drbd, libvirt, mariadb, postgresql
+from hashell.workloads.needs import WriteTimeout
 
 _HOST_TIMEOUT = 10.0
+_READERS = {"drbd": drbd.read_timeouts, "mariadb": mariadb.read_timeouts, "postgresql": postgresql.read_timeouts}
+#: By workload, the function that yields what a resource with certain parameters needs in a placement.
+NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}
+
+
+class Primary(NamedTuple):
+    """A replicated resource whose promoted instance waits for a lost replica only for a limited time."""
+
+    id: str
+    top: str  #: the id of the outermost resource
+    workload: str
+    params: Mapping[str, str]
+    is_bundled: bool = False
+
+    @property
+    def key(self) -> str:
+        """The data that the resource manages, which identifies it after a rename."""
+        return " ".join(
+            [self.workload, *(self.params.get(name, "") for name in ("drbd_resource", "pgdata", "datadir"))]
+        )
+
+
+def find_primaries(
+    query: CibQuery, attributes: Mapping[str, str] | None = None, *, with_stopped: bool = False
+) -> list[Primary]:
+    """Return the resources that have a write timeout, with their parameters on a node that has `attributes`."""
+    found = []
+    for primitive in query.primitives():
+        profile = profile_of(query.agent(primitive))
+        if not profile.workload or (not with_stopped and query.is_stopped(primitive)):
+            continue
+        id, params = primitive.get("id", ""), query.parameters(primitive, attributes)
+        top = [primitive, *primitive.iterancestors("group", "clone", "master", "bundle")][-1]
+        if profile.has_write_timeout(params, query.is_promotable(top)):
+            found.append(Primary(id, top.get("id", ""), profile.workload, dict(params), top.tag == "bundle"))
+    return found
+
+
+def check_write_timeout(subject: str, timeout: WriteTimeout, fencing_time: float) -> UnsafeTiming | None:
+    """Return a warning if the primary `subject` can write alone before it is fenced (docs/internals/timing.md)."""
+    least = ceil(fencing_time + timeout.heartbeat)
+    if timeout.seconds >= least:
+        return None
+    wait = timeout.seconds - timeout.heartbeat
+    when = f"after {wait:g} s" if wait > 0 else "without waiting for fencing"
+    return UnsafeTiming(
+        problem=f"{subject} can lose acknowledged writes, because an isolated primary writes alone {when} "
+        f"({timeout.name}), and fencing it can take {ceil(fencing_time)} s",
+        advice=timeout.advice.format(least=least),
+    )
 
 
 def read_write_timeouts(host: Host, primary: Primary) -> list[WriteTimeout] | None:
@@ -29,13 +74,8 @@ def read_write_timeouts(host: Host, primary: Primary) -> list[WriteTimeout] | No
 
     Raises HashellError if a setting cannot be read.
     """
-    if primary.is_bundled:
-        return None
-    if primary.agent == DRBD_AGENT:
-        return drbd.read_timeouts(host, primary.params)
-    if primary.agent == PGSQL_AGENT:
-        return postgresql.read_timeouts(host, primary.params)
-    return mariadb.read_timeouts(host, primary.params)
+    read = _READERS.get(primary.workload)
+    return None if primary.is_bundled or read is None else read(host, primary.params)
 
 
 def describe_unchecked(subject: str, fencing_time: float, cause: str = "") -> UnsafeTiming:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterator, Mapping
 from shlex import quote
 from textwrap import shorten
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
-from hashell.model.workloads.drbd import SAFE_QUORUM
-from hashell.model.write_timeouts import DRBD_CONFIG, WriteTimeout
+from hashell.model.workloads.drbd import DRBD_CONFIG, SAFE_QUORUM
+from hashell.workloads.needs import TOOLS_ADVICE, Need, Placement, WriteTimeout
 
 #: The timeout options of crm-fence-peer.sh and crm-fence-peer.9.sh, with their defaults in seconds.
 _HANDLER_OPTIONS = (("-t", "--timeout", "90"), ("-d", "--dc-timeout", "20"))
@@ -68,23 +68,25 @@ def _parse_option(arguments: str, short: str, long: str, default: str) -> int:
     return int(value)
 
 
-def build_installation_test(config: str) -> str:
-    """Return a shell test that fails if the DRBD configuration in `config` names hashell's handler at a wrong path."""
-    programs = f'{_dump(config)} | grep -o "[^ \\"\']*drbd_fence_peer"'
-    return f'for p in $({programs}); do PATH={_KERNEL_PATH} command -v "$p" >/dev/null || exit 1; done'
-
-
-def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str:
-    """Return a shell test that fails if drbd-utils' fence-peer handler would ban promotion on its own node.
-
-    The handler bans every node whose name differs from the local `uname -n`. It therefore bans its own node too if the
-    cluster knows that node (`node`) by another name. A handler that identifies the node by one of the node attributes
-    in `attributes` is safe. `config` is the path of the DRBD configuration file.
-    """
-    accepted = [f" {flag}{name} " for name in attributes if not name.startswith("#") for flag in _ATTRIBUTE_OPTIONS]
-    patterns = " ".join(f"-e {quote(text)}" for text in accepted)
-    handlers = f"{_dump(config)} | grep crm-fence-peer | tr -s \"'\\\" \" ' '"
-    return f"uname -n | grep -qixF -e {quote(node)} || ! {handlers} | grep -qvF -f /dev/null {patterns}"
+def list_needs(params: Mapping[str, str], placement: Placement) -> Iterator[Need]:
+    """Yield the tests that the fence-peer handler is installed and can identify its node, and of DRBD's quorum."""
+    config = params.get("drbdconf") or DRBD_CONFIG
+    dump = f"drbdadm -c {quote(config)} dump 2>/dev/null"
+    programs = f'{dump} | grep -o "[^ \\"\']*drbd_fence_peer"'
+    test = f'for p in $({programs}); do PATH={_KERNEL_PATH} command -v "$p" >/dev/null || exit 1; done'
+    yield Need("tools", test, "the handler drbd_fence_peer", TOOLS_ADVICE)
+    # drbd-utils' handler bans every node whose name differs from the local `uname -n`. It therefore bans its own node
+    # too if the cluster knows that by another name, unless it identifies the node by a node attribute.
+    attributes = (name for name in placement.attributes if not name.startswith("#"))
+    patterns = " ".join("-e " + quote(f" {option}{name} ") for name in attributes for option in _ATTRIBUTE_OPTIONS)
+    handlers = f"{dump} | grep crm-fence-peer | tr -s \"'\\\" \" ' '"
+    test = f"uname -n | grep -qixF -e {quote(placement.node)} || ! {handlers} | grep -qvF -f /dev/null {patterns}"
+    name = "a node attribute for DRBD's fence-peer handler, which takes the host name for the node name"
+    advice = "give each node its own value of an attribute, and add `--fencing-attribute NAME` to the handler"
+    yield Need("tools", test, name, advice)
+    test = build_quorum_test(config, params.get("drbd_resource") or "")
+    advice = "set `quorum majority` in the options of the DRBD resource on all hosts, and run `drbdadm adjust`"
+    yield Need("tools", test, "DRBD's own quorum, which a third DRBD host requires", advice)
 
 
 def build_quorum_test(config: str, resource: str) -> str:
@@ -95,7 +97,3 @@ def build_quorum_test(config: str, resource: str) -> str:
     commands = f"drbdadm --dry-run -c {quote(config)} up {quote(resource)} 2>/dev/null"
     has_two_hosts = f'[ "$({commands} | grep -c " new-peer ")" -lt 2 ]'
     return f"{has_two_hosts} || {commands} | grep -qE -e '--quorum=({SAFE_QUORUM})'"
-
-
-def _dump(config: str) -> str:
-    return f"drbdadm -c {quote(config)} dump 2>/dev/null"

@@ -15,7 +15,8 @@ from hashell.model.operation.possibly_active import may_be_active
 from hashell.model.query import CibQuery
 from hashell.model.query.agent import read_agent
 from hashell.model.text.xml_format import xpath_literal
-from hashell.model.write_timeouts import DRBD_AGENT
+from hashell.model.workloads import profile_of
+from hashell.model.workloads.drbd import DRBD
 
 _DEFAULTS = "configuration/rsc_defaults"
 
@@ -59,12 +60,10 @@ class Constraint:
 
 def find_constraint(cib: etree._Element, resource: str, node: str) -> Constraint | None:
     """Return the constraint for a DRBD resource, whether or not it exists, or None if no clone manages the resource."""
-    query, attributes = CibQuery(cib), {"#uname": node}
-    for entry in cib.iterfind("configuration/nodes/node"):
-        if entry.get("uname") == node:
-            attributes |= query.attributes(entry, "instance_attributes")
+    query = CibQuery(cib)
+    attributes = query.node_attributes(node)
     for primitive in query.primitives():
-        if query.agent(primitive).spec != DRBD_AGENT:
+        if profile_of(query.agent(primitive)) is not DRBD:
             continue
         clone = next(primitive.iterancestors("clone", "master"), None)
         if clone is not None and query.parameters(primitive, attributes).get("drbd_resource") == resource:
@@ -111,10 +110,10 @@ def _has_stopped_drbd(cib: etree._Element, state: etree._Element) -> bool:
     if not is_safely_down(state):
         return False
     histories = state.iterfind("lrm/lrm_resources/lrm_resource")
-    if not any(read_agent(history).spec == DRBD_AGENT and may_be_active(history) for history in histories):
+    if not any(profile_of(read_agent(history)) is DRBD and may_be_active(history) for history in histories):
         return True
     query = CibQuery(cib)
-    drbds = (primitive for primitive in query.primitives() if query.agent(primitive).spec == DRBD_AGENT)
+    drbds = (primitive for primitive in query.primitives() if profile_of(query.agent(primitive)) is DRBD)
     owners = [*cib.iterfind(f"configuration/nodes/node[@id='{state.get('id')}']"), *cib.iterfind(_DEFAULTS)]
     owners += (next(primitive.iterancestors("clone", "master"), primitive) for primitive in drbds)
     return query.is_enabled("maintenance-mode") or any(map(has_unmanaged_setting, owners))

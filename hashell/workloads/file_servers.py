@@ -7,7 +7,10 @@ from shlex import quote
 
 from hashell.model.query import Agent
 from hashell.ra.systemd import unit_name
+from hashell.workloads.needs import SKIPPED
 
+#: Passes if the kernel grants no delegations, and is skipped if it has no such setting.
+DELEGATION_TEST = f'v=$(sysctl -n fs.leases-enable 2>/dev/null) || exit {SKIPPED}; test "$v" = 0'
 #: Prints the writable shares of `testparm -sv` that are not synchronous. Its [global] section has all defaults.
 _FIND_SHARES = r"""
 function get(key) { return tolower((share, key) in set ? set[share, key] : set["[global]", key]) }
@@ -29,11 +32,6 @@ END {
 
 def is_samba(agent: Agent) -> bool:
     return agent.klass in ("systemd", "service", "lsb") and unit_name(agent.type) in ("smb.service", "smbd.service")
-
-
-def build_delegation_test(otherwise: str) -> str:
-    """Return a test that the kernel grants no delegations. It runs `otherwise` if the kernel has no such setting."""
-    return f'v=$(sysctl -n fs.leases-enable 2>/dev/null) || {otherwise}; test "$v" = 0'
 
 
 def build_sync_test(mounts: Sequence[str]) -> str:

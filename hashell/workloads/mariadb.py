@@ -8,7 +8,7 @@ from shlex import quote
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.model.write_timeouts import WriteTimeout
+from hashell.workloads.needs import WriteTimeout
 
 _NAME = "rpl_semi_sync_master_timeout"
 _DEFAULT_MS = "10000"

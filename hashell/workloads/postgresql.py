@@ -14,7 +14,7 @@ from shlex import quote
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.model.write_timeouts import WriteTimeout
+from hashell.workloads.needs import WriteTimeout
 
 _DEFAULT_PGDATA = "/var/lib/pgsql/data"
 _MAX_INCLUDE_DEPTH = 10

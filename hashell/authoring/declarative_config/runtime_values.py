@@ -18,16 +18,14 @@ from hashell.model.data_records import DRBD_BAN_PREFIX
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
 from hashell.model.query import CibQuery
 from hashell.model.values.scalars import boolean
+from hashell.model.workloads import profile_of
 
 OPERATOR_META = ("target-role", "is-managed", "maintenance")
 #: Each new DC overwrites these, taking the cluster's name from corosync.conf.
 DAEMON_PROPERTIES = (*SET_BY_CLUSTER, "cluster-name")
 RUNTIME_PROPERTIES = (*DAEMON_PROPERTIES, "maintenance-mode", "stop-all-resources")
 #: The utilization attributes that these agents set on their own resource, unless autoset_utilization_NAME is false.
-_AGENT_UTILIZATION = {
-    "ocf:heartbeat:VirtualDomain": ("cpu", "host_memory", "hv_memory"),
-    "ocf:heartbeat:Xen": ("cpu", "hv_memory"),
-}
+_AGENT_UTILIZATION = {"ocf:heartbeat:Xen": ("cpu", "hv_memory")}
 
 
 def is_runtime_option(block: Element, name: str) -> bool:
@@ -42,7 +40,8 @@ def is_runtime_option(block: Element, name: str) -> bool:
 
 def list_agent_utilization(query: CibQuery, primitive: Element) -> list[str]:
     """Return the names of the utilization attributes that a resource's agent sets by itself."""
-    names, parameters = _AGENT_UTILIZATION.get(query.agent(primitive).spec, ()), query.parameters(primitive)
+    agent, parameters = query.agent(primitive), query.parameters(primitive)
+    names = _AGENT_UTILIZATION.get(agent.spec) or profile_of(agent).utilization
     return [name for name in names if boolean(parameters.get(f"autoset_utilization_{name}")) is not False]
 
 

@@ -98,6 +98,12 @@ class CibQuery:
         agent = self.agent(owner) if tag == "meta_attributes" else None
         return Attributes(SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
 
+    def node_attributes(self, name: str) -> dict[str, str]:
+        """Return a node's permanent attributes and its `#uname`, with which rules are evaluated for that node."""
+        entries = (each for each in self.root.iterfind("configuration/nodes/node") if each.get("uname") == name)
+        pairs = (pair for each in entries for pair in self.attributes(each, "instance_attributes").items())
+        return {"#uname": name, **dict(pairs)}
+
     def own_names(self, owner: _Element, tag: str) -> list[str]:
         """Return the names of the attributes set on an element itself, even those that are not in effect.
 

@@ -5,15 +5,9 @@ import re
 from hashell.model.workloads.profile import Profile
 
 DRBD = Profile(
-    "drbd",
-    services=("drbd",),
-    tools=("cibadmin", "crmadmin"),  # the kernel calls the fence-peer handler
-    device=("drbd_resource", "/dev/drbd/by-res/{}"),
-    always_replicates=True,
-    compares_replicas=True,
-    scores_standbys=True,
-    has_write_timeout=lambda *_: True,
-)
+    "drbd", services=("drbd",), device=("drbd_resource", "/dev/drbd/by-res/{}"), tools=("cibadmin", "crmadmin"),
+    always_replicates=True, compares_replicas=True, scores_standbys=True, has_write_timeout=lambda *_: True,
+)  # fmt: skip
 PROFILES = {"drbd": DRBD}
 DRBD_CONFIG = "/etc/drbd.conf"
 #: A regular expression for the values of DRBD's `quorum` that one host cannot reach alone.

@@ -2,8 +2,6 @@
 
 from hashell.model.workloads.profile import Profile
 
-_SERVER = Profile("nfs", ("nfs-server", "nfs-kernel-server"), grants_delegations=True)
-PROFILES = {
-    "nfsserver": _SERVER._replace(exclusive_parameter="nfs_shared_infodir"),
-    **dict.fromkeys(("exportfs", "nfsnotify"), Profile("nfs")),
-}
+_SERVICES = ("nfs-server", "nfs-kernel-server")
+_SERVER = Profile("nfs", _SERVICES, grants_delegations=True, exclusive_parameter="nfs_shared_infodir")
+PROFILES = {"nfsserver": _SERVER, "exportfs": Profile("nfs"), "nfsnotify": Profile("nfs")}

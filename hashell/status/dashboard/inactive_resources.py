@@ -8,6 +8,7 @@ from hashell.lightclass import replace
 from hashell.model.query.agent import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
+from hashell.model.workloads import profile_of
 from hashell.stack.pengine import (
     Resource,
     Role,
@@ -23,8 +24,6 @@ from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.disabled_resources import add_dependents
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 
-#: Agents that score a replica only once the primary is gone. With others, no score means "not in sync".
-LATE_SCORING_AGENTS = frozenset({"ocf:heartbeat:mariadb"})
 #: The location constraints that can stand in for a promotion score.
 _ROLE_LOCATIONS = "configuration/constraints/rsc_location[@rsc=$id]//@role[.='Promoted' or .='Master']"
 
@@ -92,7 +91,7 @@ def find_unscored_replicas(ws: WorkingSet) -> Iterator[Problem]:
         replicas = {node for _, node in active} - {node for leaf, node in active if leaf.orig_role == Role.PROMOTED}
         names = {f"master-{leaf.xml_id()}" for leaf, _ in active}
         scores = [(node.name, score(v)) for node in replicas for k, v in node.attrs.items() if base_name(k) in names]
-        is_late = any(read_agent(leaf.xml).spec in LATE_SCORING_AGENTS for leaf, _ in active)
+        is_late = any(profile_of(read_agent(leaf.xml)).elects_primary for leaf, _ in active)
         if not replicas or is_late or all(node in replicas for _, node in active):
             continue
         if all(value < 0 for _, value in scores) and not ws.cib.xpath(_ROLE_LOCATIONS, id=top.id):

@@ -15,11 +15,11 @@ from hashell.atomicfile import sync_directory, write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery
+from hashell.model.workloads import profile_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-AGENT = "ocf:heartbeat:pgsqlms"
 _QUERY_SECONDS = 15.0
 _HOLD_TEXT = b"# `hashell resource guard` holds this crashed instance, and will delete this file.\n"
 _PASSWORD = re.compile(r"(?:^|\s)password\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s\\]|\\.)+))")
@@ -217,14 +217,12 @@ class Instance:
 
 def find_instances(cib: _Element, node: str) -> list[Instance]:
     """Return the instances of all PAF resources, with the parameters that they have on a node."""
-    query, attributes = CibQuery(cib), {"#uname": node}
-    for entry in cib.iterfind("configuration/nodes/node"):
-        if entry.get("uname") == node:
-            attributes |= query.attributes(entry, "instance_attributes")
+    query = CibQuery(cib)
+    attributes = query.node_attributes(node)
     return [
         Instance.from_parameters(primitive.get("id", ""), query.parameters(primitive, attributes))
         for primitive in query.primitives()
-        if query.agent(primitive).spec == AGENT
+        if profile_of(query.agent(primitive)).holds_crashed_instances
     ]
 
 

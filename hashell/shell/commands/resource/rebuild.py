@@ -30,7 +30,7 @@ from hashell.shell.session import Session
 from hashell.status.dashboard.board import FailureView, failure_text
 from hashell.status.dashboard.board_builder import build_board
 from hashell.workloads.paf.guard import guard_instance, release_beside_primary, release_for_promotion, start_watcher
-from hashell.workloads.paf.instance import AGENT, Instance, find_instances
+from hashell.workloads.paf.instance import Instance, find_instances
 from hashell.workloads.paf.rebuild import Rebuild
 
 _PROBE_SECONDS, _STREAMING_SECONDS, _POLL_SECONDS = 120.0, 300.0, 0.5
@@ -112,7 +112,7 @@ def rebuild(session: Session, words: list[str]) -> None:
     node = cib.node(words[1] if words[1:] else here).get("uname", "")
     instance = next((each for each in find_instances(cib.root, node) if each.id in ids), None)
     if instance is None:
-        message = f"cannot rebuild {words[0]}: only the agent {AGENT} is supported"
+        message = f"cannot rebuild {words[0]}: only the agent ocf:heartbeat:pgsqlms is supported"
         raise failed(message, "restore its data by hand, then run `resource cleanup`", reason="unsupported-feature")
     _require_rebuildable(session, instance.id, node)
     if not isinstance(source, LiveSource):

@@ -9,6 +9,7 @@ from hashell.health.prober import Prober
 from hashell.health.results import Check, State
 from hashell.health.services import list_services
 from hashell.model.diagnostics import printable
+from hashell.model.workloads import SPARED_UNITS
 
 _ID = "libraries"
 _NAMES_SHOWN = 3
@@ -19,7 +20,7 @@ def report_replaced_libraries(context: Context) -> Iterator[Check]:
     if not context.has_real_hosts:
         return
     # The processes of OCF resources belong to the unit of the daemon that started them.
-    units = {"hashelld.service", "hashell-remoted.service"}
+    units = {"hashelld.service", "hashell-remoted.service", *SPARED_UNITS}
     units.update(each["unit"] for service in list_services(context, context.hosts) for each in service.nodes.values())
     prober = Prober(_ID, context.hosts)
     answers = prober.ask({node: {_ID: ["list_replaced", sorted(units - {""})]} for node in context.hosts})
@@ -29,7 +30,10 @@ def report_replaced_libraries(context: Context) -> Iterator[Check]:
             users, files = (_abbreviate(set(names)) for names in zip(*found))
             message = printable(f"{node}: an update has replaced {files}, but the old code still runs in {users}")
             if node in context.list_online("member"):
-                advice = f"`cluster upgrade --run true {node}` moves the resources away and restarts the node"
+                # An agent's stop leaves some of its units running, such as rpcbind.
+                spared = " ".join(sorted({unit for unit, _ in found}.intersection(SPARED_UNITS)))
+                command = f"'systemctl try-restart {spared}'" if spared else "true"
+                advice = f"`cluster upgrade --run {command} {node}` moves the resources away and restarts the node"
             else:
                 advice = "restart hashell's service on that host while all other nodes are online"
             yield Check(_ID, State.NOTE, message, advice, node)

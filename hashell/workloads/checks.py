@@ -18,8 +18,7 @@ from hashell.workloads.needs import WriteTimeout
 
 _HOST_TIMEOUT = 10.0
 _READERS = {"drbd": drbd.read_timeouts, "mariadb": mariadb.read_timeouts, "postgresql": postgresql.read_timeouts}
-#: By workload, the function that yields what a resource with certain parameters needs in a placement.
-NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}
+NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}  #: by workload, like the readers
 
 
 class Primary(NamedTuple):

@@ -20,6 +20,7 @@ from tools.pages import (
     headline,
     manual,
     metrics,
+    needrestart,
     outagechart,
     promises,
     ring,
@@ -49,6 +50,7 @@ PAGES: Mapping[str, Callable[[], str]] = {
     "docs/reference/compatibility.md": lambda: promises.page(
         (REPO / "docs/reference/compatibility.md").read_text(encoding="utf-8")
     ),
+    needrestart.PATH: lambda: needrestart.page((REPO / needrestart.PATH).read_text(encoding="utf-8")),
     "completions/hashell.bash": lambda: completion_script("bash"),
     "completions/_hashell": lambda: completion_script("zsh"),
     "completions/hashell.fish": lambda: completion_script("fish"),

@@ -8,6 +8,8 @@ from hashell.model.workloads.profile import Profile
 _WORKLOADS = (drbd, galera, libvirt, mariadb, nfs, postgresql, redis)
 #: The profiles by the type of their OCF agent.
 PROFILES: dict[str, Profile] = {name: profile for each in _WORKLOADS for name, profile in each.PROFILES.items()}
+#: needrestart spares these on every host of a cluster, so `cluster health` reports their replaced libraries.
+SPARED_UNITS = sorted({unit for profile in PROFILES.values() for unit in profile.units})
 _NEUTRAL = Profile()
 _SERVICES = {
     name: Profile(each.workload, grants_delegations=each.grants_delegations)

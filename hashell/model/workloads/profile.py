@@ -11,6 +11,7 @@ class Profile(NamedTuple):
 
     workload: str = ""  #: its module's name; every workload has data that two nodes must not write at once
     services: tuple[str, ...] = ()  #: the units or init scripts that a resource can use instead of the agent
+    units: tuple[str, ...] = ()  #: those that the agent starts, or whose restart propagates to them; run `make pages`
     port: str = ""  #: the server's default
     programs: tuple[str, ...] = ()  #: the names of the server's processes and units
     tools: tuple[str, ...] = ()  #: the cluster's tools that are called from outside the agent's PATH

@@ -29,7 +29,7 @@ ALLOWED = {
 #: A whole word that is not part of a path, a package or a unit, such as /dev/drbd, drbd-utils or drbd.service.
 AGENT = re.compile(rf"(?<![\w/.-])(?:{'|'.join(PROFILES)})(?![\w/-]|\.\w)")
 #: The modules of both packages that serve every workload.
-SHARED = {"PROFILES", "profile_of", "profile", "holds", "checks", "needs", "file_servers"}
+SHARED = {"PROFILES", "SPARED_UNITS", "profile_of", "profile", "holds", "checks", "needs", "file_servers"}
 
 
 def list_violations(source: str) -> Iterator[str]:

@@ -21,13 +21,8 @@ from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
 from hashell.model.timing_checks import TimingSettings, UnsafeTiming, read_settings
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices
-from hashell.workloads.checks import (
-    Primary,
-    check_write_timeout,
-    describe_unchecked,
-    find_primaries,
-    read_write_timeouts,
-)
+from hashell.workloads.checks import check_write_timeout, describe_unchecked, read_write_timeouts
+from hashell.workloads.needs import Primary, find_primaries
 
 
 def check_fencing(context: Context) -> Iterator[Check]:

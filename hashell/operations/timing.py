@@ -19,7 +19,7 @@ from hashell.model.query.dlm import uses_dlm
 from hashell.model.timing_checks import NodeTiming, TimingSettings, UnsafeTiming, find_hazards, read_settings
 from hashell.model.token_checks import check_watchdog
 from hashell.operations.harm import Harm, Risk
-from hashell.workloads.checks import check_local_primaries, find_primaries
+from hashell.workloads.needs import find_primaries
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -80,6 +80,7 @@ def _assess(
     connection: Connection, node: NodeSettings, query: CibQuery, project: Projection | None
 ) -> Iterator[Diagnostic]:
     from hashell.client.timing_report import read_timing
+    from hashell.workloads.checks import check_local_primaries
 
     settings = read_settings(query, with_stopped=True)
     timing, unreadable = connection.run(read_timing(node, settings))

@@ -31,6 +31,5 @@ def build_local_job(primitive: etree._Element, action: str, timeout: float) -> A
     Rules in the resource's parameters are evaluated for this host and the current time.
     """
     query, name = CibQuery(primitive, host_now()), local_hostname()
-    attributes = query.node_attributes(name)
-    parameters = dict(query.parameters(primitive, attributes))
+    parameters = dict(query.parameters(primitive, query.node_attributes(name)))
     return AgentJob(AgentId(*query.agent(primitive)), primitive.get("id", ""), action, timeout, params=parameters)

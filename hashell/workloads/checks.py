@@ -2,56 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from math import ceil
-from typing import NamedTuple
 
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.timing_checks import NodeTiming, UnsafeTiming
-from hashell.model.workloads import profile_of
 from hashell.settings import NodeSettings
 from hashell.workloads import drbd, libvirt, mariadb, postgresql
-from hashell.workloads.needs import WriteTimeout
+from hashell.workloads.needs import Primary, WriteTimeout, find_primaries
 
 _HOST_TIMEOUT = 10.0
 _READERS = {"drbd": drbd.read_timeouts, "mariadb": mariadb.read_timeouts, "postgresql": postgresql.read_timeouts}
 NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}  #: by workload, like the readers
-
-
-class Primary(NamedTuple):
-    """A replicated resource whose promoted instance waits for a lost replica only for a limited time."""
-
-    id: str
-    top: str  #: the id of the outermost resource
-    workload: str
-    params: Mapping[str, str]
-    is_bundled: bool = False
-
-    @property
-    def key(self) -> str:
-        """The data that the resource manages, which identifies it after a rename."""
-        return " ".join(
-            [self.workload, *(self.params.get(name, "") for name in ("drbd_resource", "pgdata", "datadir"))]
-        )
-
-
-def find_primaries(
-    query: CibQuery, attributes: Mapping[str, str] | None = None, *, with_stopped: bool = False
-) -> list[Primary]:
-    """Return the resources that have a write timeout, with their parameters on a node that has `attributes`."""
-    found = []
-    for primitive in query.primitives():
-        profile = profile_of(query.agent(primitive))
-        if not profile.workload or (not with_stopped and query.is_stopped(primitive)):
-            continue
-        id, params = primitive.get("id", ""), query.parameters(primitive, attributes)
-        top = [primitive, *primitive.iterancestors("group", "clone", "master", "bundle")][-1]
-        if profile.has_write_timeout(params, query.is_promotable(top)):
-            found.append(Primary(id, top.get("id", ""), profile.workload, dict(params), top.tag == "bundle"))
-    return found
 
 
 def check_write_timeout(subject: str, timeout: WriteTimeout, fencing_time: float) -> UnsafeTiming | None:

@@ -12,8 +12,8 @@ from hashell.model.start_alone import list_replicated
 from hashell.ra.agent_types import AgentId
 from hashell.ra.replication_links import has_links
 from hashell.settings import NodeSettings
-from hashell.workloads.checks import find_primaries
 from hashell.workloads.drbd_constraint import find_constraint
+from hashell.workloads.needs import find_primaries
 from hashell.workloads.paf.instance import find_instances
 
 

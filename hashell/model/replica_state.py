@@ -8,7 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Mapping
 from enum import StrEnum
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
 
 #: A private attribute per primitive, with the node's `Report` as JSON.
 REPORT_PREFIX = "#replica-"
@@ -96,9 +99,15 @@ def list_replicas(resource: str, reports: Mapping[str, Report]) -> list[Replica]
         answer = report.answer
         own = Finding(answer.state, answer.cause, defects=answer.defects)
         if own.state is not State.UNKNOWN and (findings or answer.is_primary):  # the primary's next answer decides
-            own = Finding(State.CONNECTING, "it has just started", defects=answer.defects)
+            own = Finding(State.CONNECTING, "it has just started")
         replicas.append(Replica(resource, node, answer.is_primary, findings.get(node, own)))
     return replicas
+
+
+def list_asking_nodes(cib: _Element, resource: str) -> list[str]:
+    """Return the nodes whose executor asks the server of a primitive."""
+    path = f"transient_attributes/*/nvpair[@name='{VERDICT_PREFIX}{resource}']"
+    return [state.get("uname", "") for state in cib.iterfind("status/node_state") if state.find(path) is not None]
 
 
 def format_verdict(verdict: Mapping[str, bool]) -> str:
@@ -112,7 +121,7 @@ def parse_verdict(value: str) -> dict[str, bool]:
 
 def describe_gap(primary: Answer, standby: Answer) -> str:
     """Return why a standby cannot take over with everything that a primary had, or "" if it can."""
-    if standby.state is not State.CURRENT:
+    if standby.state is not State.CURRENT and primary.is_primary:  # a demotion may end the link
         return standby.cause
     if primary.lost:
         return primary.lost

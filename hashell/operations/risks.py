@@ -38,6 +38,7 @@ from hashell.operations.guests import find_unfit_targets
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.host_risks import find_host_risks
 from hashell.operations.node_loss import request_shutdown
+from hashell.operations.switchover import find_unready_successors
 from hashell.operations.timing import find_timing_risks
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.simulation.cleanup import members, plan_after_cleanup
@@ -64,14 +65,20 @@ _STOP_VERBS = {"Stop": "stops", "Restart": "restarts"}
 
 
 def find_risks(
-    before: _Element, after: _Element, source: Source | None, *, named: Collection[str] = (), outage: bool = False
+    before: _Element,
+    after: _Element,
+    source: Source | None,
+    *,
+    named: Collection[str] = (),
+    outage: bool = False,
+    is_recovery: bool = False,
 ) -> list[Risk]:
     """Return the risks of changing the CIB of the cluster `source` from `before` to `after`.
 
     `named` lists the resources that the user asked to stop, which need no announcement. With `outage`, it is also a
     risk that a running resource is left without a node.
     """
-    risks = find_commit_risks(before, after, source)
+    risks = find_commit_risks(before, after, source, is_recovery=is_recovery)
     try:
         if outage and (words := predict_outage(before, after).words()):
             risks.append(Risk(Harm.OUTAGE, words, question=f"{words[:1].upper()}{words[1:]}"))
@@ -90,10 +97,12 @@ def find_commit_risks(
     agents: AgentDirectory | None = None,
     *,
     may_log_in: bool = False,
+    is_recovery: bool = False,
 ) -> list[Risk]:
     """Return the risks that every commit announces: those that its plan of actions does not show.
 
-    `agents` is as for `find_hazards`, and `may_log_in` as for `find_host_risks`.
+    `agents` is as for `find_hazards`, and `may_log_in` as for `find_host_risks`. A change that `is_recovery`, such
+    as a fencing, does not wait for the replicas' answers.
     """
     risks = [*find_configuration_risks(before, after, agents), *find_address_risks(before, after, source)]
     risks += _find_stale_starts(before, after, source)
@@ -106,6 +115,7 @@ def find_commit_risks(
         if not is_acl_filtered(before):
             risks += find_host_risks(before, after, source, may_log_in=may_log_in)
             risks += find_unfit_targets(before, after, source)
+            risks += () if is_recovery else find_unready_successors(before, after, source)
     except HashellError as error:  # the change may be the one that repairs the configuration
         risks.append(_describe_failed_prediction(error))
     return risks

@@ -170,7 +170,7 @@ def find_action_risks(
     is_total = first.declaration.on_node and set(Cib(before).member_names()) <= subjects
     outage = first.declaration.warns_of_outage and not first.force and not is_total
     named = subjects if first.verb in ("stop", "restart") else ()
-    risks = find_risks(before, after, source, named=named, outage=outage)
+    risks = find_risks(before, after, source, named=named, outage=outage, is_recovery=first.declaration.is_fencing)
     if first.declaration.is_fencing:
         risks = [*find_fencing_risks(first.verb, first.subject, before, after), *risks]
     if first.verb == "move" and not any(risk.harm is Harm.OUTAGE for risk in risks):

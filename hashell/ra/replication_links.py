@@ -13,18 +13,17 @@ from pathlib import Path
 
 from lxml import etree
 
+from hashell.model.replica_state import Command
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.drbd import DRBD, DRBD_CONFIG, list_objects
 from hashell.model.workloads.postgresql import PAF, PGSQL
 from hashell.ra.agent_types import AgentId
-from hashell.ra.registry import AGENT_WORKING_DIRECTORY
-from hashell.ra.subprocess_runner import RunningProcess
+from hashell.ra.server_queries import CommandError, run_command
 
 PROC_DRBD = Path("/proc/drbd")
 #: Seconds in which a running host accepts or refuses a TCP connection on a replication network.
 _ANSWER_SECONDS = 0.2
 _COMMAND_SECONDS = 30.0
-_SYSTEM_PATH = "/usr/sbin:/sbin:/usr/local/sbin:/usr/bin:/bin"
 _TERMINATE = "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE lower(application_name) = lower(:'node')"
 
 
@@ -48,7 +47,7 @@ async def end_link(agent: AgentId, params: Mapping[str, str], node: str) -> bool
         if version.startswith("version: 9."):
             return await _disconnect_drbd_9(params, node)
         return version.startswith("version: 8.4") and await _disconnect_drbd_8(params, node)
-    except (OSError, KeyError, ValueError, etree.XMLSyntaxError) as error:  # KeyError: an unknown user
+    except (CommandError, OSError, KeyError, ValueError, etree.XMLSyntaxError) as error:  # KeyError: an unknown user
         raise LinkError(str(error)) from error
 
 
@@ -142,15 +141,9 @@ async def _terminate_wal_sender(agent: AgentId, params: Mapping[str, str], node:
         host, database = params.get("pghost") or "/var/run/postgresql", "postgres"
     options = ["-XAtw", "-v", "ON_ERROR_STOP=1", "-v", f"node={node}", "-p", params.get("pgport") or "5432"]
     options += ["-d", database, *(["-h", host] if host else [])]
-    return "t" in (await _run(psql, *options, user=user or "postgres", stdin=_TERMINATE.encode())).split()
+    command = Command((psql, *options), user or "postgres", stdin=_TERMINATE)
+    return "t" in (await run_command(command, _COMMAND_SECONDS)).split()
 
 
-async def _run(*argv: str, user: str | None = None, stdin: bytes | None = None) -> str:
-    """Run a command and return its output. Raises LinkError if it fails."""
-    env = {"PATH": f"{os.environ.get('PATH') or _SYSTEM_PATH}:{_SYSTEM_PATH}"}
-    process = await RunningProcess.begin(argv, env=env, cwd=AGENT_WORKING_DIRECTORY, user=user, stdin=stdin)
-    result = await process.wait(_COMMAND_SECONDS)
-    if result.returncode != 0:
-        cause = "it timed out" if result.timed_out else result.stderr.strip().partition("\n")[0]
-        raise LinkError(f"`{' '.join(argv)}` failed: {cause}")
-    return result.stdout
+async def _run(*argv: str) -> str:
+    return await run_command(Command(argv), _COMMAND_SECONDS)

@@ -37,6 +37,9 @@ class MonitoredCluster(LocalCluster, Protocol):
     def movable(self, node: str) -> frozenset[str]:
         """Return the resources on `node` that standby would move or stop."""
 
+    def check_standby(self, node: str) -> None:
+        """Refuse the standby of a node if one of its primaries has no successor with all its writes."""
+
     def missing(self, names: Collection[str]) -> Sequence[str]:
         """Return the resources in `names` that should be running but are not."""
 

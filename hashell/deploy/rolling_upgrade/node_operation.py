@@ -87,6 +87,7 @@ def _drain_node(
     if stack_control.query_units(host).stack is None or work.is_done(host):
         return
     name = host.name
+    cluster.check_standby(name)
     if cluster.movable(name):
         note(progress, f"{name}: moving its resources to other nodes")
     cluster.ask(lambda one: one.change(lambda cib: node_modes.set_standby(cib, turn)))

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 from hashell.model.query import Attributes
+from hashell.model.replica_state import Query
 
 
 class Profile(NamedTuple):
@@ -36,3 +37,5 @@ class Profile(NamedTuple):
     bans_standbys: Callable[[Mapping[str, str]], bool] = lambda parameters: False
     #: Whether the primary waits for a lost replica for only a limited time, and then writes alone.
     has_write_timeout: Callable[[Attributes, bool], bool] = lambda parameters, is_promotable: False
+    runs_standbys: bool = True  #: an unpromoted instance has a running server
+    query: Query | None = None  #: asks the running server for its true state

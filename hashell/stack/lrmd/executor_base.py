@@ -10,7 +10,7 @@ import time
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.ra.agent_class import AgentClass
-from hashell.ra.agent_types import AgentId
+from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.ra.orphans import AgentRecord
 from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder
@@ -44,7 +44,7 @@ class ExecutorBase(Daemon[Executor]):
         classes = self.choose_classes(standard_classes(settings, record=self._record))
         self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
         watch = self.own(FailureWatch(settings, self._registry, self._suspect_failure))
-        self._runs = self.own(AgentRuns(settings, self._registry, watch, self._finished))
+        self._runs = self.own(AgentRuns(settings, self._registry, watch, self.run_job, self._finished))
         self.serve("lrmd", gate=Gate("lrmd"))
         self.actions |= {
             RunAgent: self.run_agent,
@@ -62,6 +62,9 @@ class ExecutorBase(Daemon[Executor]):
 
     def run_agent(self, asked: RunAgent) -> None:
         self._runs.start(asked)
+
+    async def run_job(self, job: AgentJob) -> OperationResult:
+        return await self._registry.run(job)
 
     async def start_core(self) -> Started[Executor]:
         self.settings.agent_dir.mkdir(parents=True, exist_ok=True)

@@ -6,7 +6,7 @@ import asyncio
 import logging
 import os
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 from hashell.lightclass import replace
@@ -39,11 +39,13 @@ class AgentRuns:
         settings: NodeSettings,
         registry: AgentRegistry,
         watch: FailureWatch,
+        run_job: Callable[[AgentJob], Awaitable[OperationResult]],
         on_end: Callable[[int, OperationResult], None],
     ) -> None:
         self._settings = settings
         self._registry = registry
         self._watch = watch
+        self._run_job = run_job
         self._on_end = on_end
         self._agent_log = AgentLog()
         # For each alert and recipient, the newest run that has ended and whether it failed.
@@ -90,7 +92,7 @@ class AgentRuns:
         secrets = self._registry.read_secrets(job)  # now, because they may change while the agent runs
         try:
             with self._watch.running(job):
-                result = await self._registry.run(job)
+                result = await self._run_job(job)
         except Exception as error:
             log.exception("internal error in the executor during the %s operation of %s", job.action, job.resource)
             result = OperationResult(1, ExecStatus.ERROR, f"Internal error of the executor: {error}")

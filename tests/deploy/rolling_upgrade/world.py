@@ -157,6 +157,9 @@ class Watcher:
     def services(self) -> frozenset[str]:
         return frozenset({"web"})
 
+    def check_standby(self, node: str) -> None:
+        pass
+
     def movable(self, node: str) -> frozenset[str]:
         there = [name for name in NAMES if self.world.runs(name) and not self.world.standby(name)]
         return frozenset({"web"} if there[:1] == [node] else ())

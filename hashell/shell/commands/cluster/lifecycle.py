@@ -25,7 +25,12 @@ from hashell.operations.wait import take_baseline, wait_for_startup, wait_for_tr
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
-from hashell.shell.commands.cluster.outages import confirm_stop, confirm_voter_start, warn_of_stop_outage
+from hashell.shell.commands.cluster.outages import (
+    confirm_stop,
+    confirm_switchovers,
+    confirm_voter_start,
+    warn_of_stop_outage,
+)
 from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
@@ -33,6 +38,8 @@ from hashell.shell.voters import voters_by_id
 from hashell.stack.supervisor.startup_checks import running_pid
 
 if TYPE_CHECKING:
+    from lxml.etree import _Element
+
     from hashell.stack.embedded.cluster import EmbeddedCluster
 
 ALL = "--all"
@@ -255,13 +262,13 @@ async def _wait_for_cibs(cluster: EmbeddedCluster) -> None:
             await asyncio.sleep(_POLL_SECONDS)
 
 
-def _warn_before_stop(session: Session, names: list[str]) -> None:
+def _warn_before_stop(session: Session, names: list[str]) -> _Element | None:
     """Warn about nodes that have not stored the latest CIB, a shutdown that would hang, locked resources and resets.
 
     `names` lists the nodes to stop, and is empty for all nodes. A user who will not be asked is also warned of an
     outage.
 
-    The check gives up after three seconds, so that a hung daemon cannot block the stop.
+    The check gives up after three seconds, so that a hung daemon cannot block the stop. Otherwise it returns the CIB.
     """
     from hashell.client.factory import open_cluster
     from hashell.client.storage_errors import describe_storage_problems
@@ -270,7 +277,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
     from hashell.status.membership.queries import read_membership
     from hashell.status.membership.status_collector import read_ring
 
-    async def warn() -> None:
+    async def warn() -> _Element:
         async with asyncio.timeout(3.0):
             cluster = await open_cluster(session.connection.place())
             try:
@@ -282,11 +289,13 @@ def _warn_before_stop(session: Session, names: list[str]) -> None:
                 if names and session.has_agreed and isinstance(cluster.source, LiveSource):
                     warn_of_stop_outage(session, cib, await read_ring(cluster.source.settings), names)
                 session.tell(*find_shutdown_locks(cib, names))
+                return cib
             finally:
                 await cluster.close()
 
     with contextlib.suppress(HashellError, TimeoutError), translate_errors():
-        session.run(warn())
+        return session.run(warn())
+    return None
 
 
 def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
@@ -296,7 +305,8 @@ def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list
     host cannot predict the outage.
     """
     names = _list_stopping_nodes(cluster, names)
-    _warn_before_stop(session, names)
+    if (cib := _warn_before_stop(session, names)) is not None and names:
+        confirm_switchovers(session, cib, names)
     return not names or confirm_stop(session, names)
 
 

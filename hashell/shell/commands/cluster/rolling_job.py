@@ -27,6 +27,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agent import is_fence_agent
 from hashell.settings import NodeSettings
+from hashell.shell.commands.cluster.outages import confirm_switchovers
 from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.shell.session import Session
 from hashell.status.dashboard.board import Board, ResourceView
@@ -280,6 +281,9 @@ class WatchedCluster(SessionCluster):
 
     def movable(self, node: str) -> frozenset[str]:
         return _names(self._session.board(), lambda resource: node in resource.nodes and resource.managed)
+
+    def check_standby(self, node: str) -> None:
+        confirm_switchovers(self._session, self._session.connection.read_cib(), [node])
 
     def missing(self, names: Collection[str]) -> Sequence[str]:
         """Return the named resources that are not running, except those that were deleted or stopped on purpose."""

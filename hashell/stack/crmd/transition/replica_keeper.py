@@ -25,6 +25,7 @@ from hashell.model.replica_list import (
     build_section,
     format_nodes,
 )
+from hashell.model.replica_state import LACKING_PREFIX
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
@@ -35,6 +36,10 @@ from hashell.stack.crmd.transition.graph import Action, Transition
 
 #: Receives whether a delayed action may be sent.
 Release = Callable[[bool], None]
+
+
+def _find_plan(graph: Transition, action: Action) -> ListPlan | None:
+    return next((plan for plan in graph.replica_plans if base_name(action.resource_id) in plan.primitives), None)
 
 
 class ReplicaKeeper:
@@ -132,6 +137,18 @@ class ReplicaKeeper:
                 first = listed[0] if plan.starts_with_primary else ""
                 self._update(plan.resource, format_nodes(remaining, first), graph)
 
+    def remove_lacking(self, action: Action, reason: str, graph: Transition) -> bool:
+        """Remove the standbys that a demotion's exit reason names, and return whether there were any."""
+        if action.task != "demote" or not reason.startswith(LACKING_PREFIX):
+            return False
+        plan, lacking = _find_plan(graph, action), reason.removeprefix(LACKING_PREFIX).split()
+        listed = (self._values.get(plan.resource) or "").split() if plan and plan.may_change else []
+        if plan is None or action.node not in listed or set(listed).isdisjoint(lacking):
+            return False
+        remaining = (node for node in listed if node not in lacking)
+        self._commit(plan.resource, format_nodes(remaining, action.node if plan.starts_with_primary else ""))
+        return True
+
     def _update(self, resource: str, value: str | None, graph: Transition) -> None:
         """Write a list, and commit it unless this is one of two nodes, which must first fence the other."""
         if value is None or self._ctx.has_third_vote or not any(a.removes_node for a in graph.actions.values()):
@@ -147,9 +164,7 @@ class ReplicaKeeper:
 
     def delay(self, action: Action, graph: Transition, release: Release) -> bool:
         """Return whether an action must wait for a commit of its list. If so, `release` is called afterwards."""
-        name = base_name(action.resource_id)
-        plan = next((plan for plan in graph.replica_plans if name in plan.primitives), None)
-        if plan is None:
+        if (plan := _find_plan(graph, action)) is None:
             return False
         if action.task == "promote":
             return self._delay_promotion(plan, action.node, release)

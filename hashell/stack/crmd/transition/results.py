@@ -104,6 +104,8 @@ class Results:
             graph.abort(synapse.priority + 1, Completion.RESTART, "Event failed")
             outcome = "found another state" if action.is_probe and effective_rc(rc) in _FOUND else "failed"
             self.ctx.log("notice", f"{action.key} on {action.node} {outcome}: rc={rc}, expected {key.target_rc}")
+        if self.te.replicas.remove_lacking(action, element.get("exit-reason", ""), graph):
+            self.te.restart("A standby lacks the last writes")
         self._count_failure(node_id, element, key, ignored=ignored)
         self.te.advance()
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes, read_former_list
+from hashell.model.replica_state import VERDICT_PREFIX, parse_verdict
 from hashell.model.workloads.holds import is_probed
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
@@ -181,15 +182,28 @@ class _Replicas:
         if (instance := self._instances.get(node)) is None:
             return True
         is_stopping = self._is_primary_staying and _has_action(instance, "stop")
-        return is_stopping or find_healthy_node(instance) is None or self._is_behind(instance, node)
+        if is_stopping or find_healthy_node(instance) is None or self._is_behind(instance, node):
+            return True
+        return False in self._read_verdicts(node)
 
     def _may_return(self, node: Node) -> bool:
         """Return whether an unlisted standby is healthy and at rest, and its agent does not take it for outdated."""
         instance = self._instances[node]
         if find_healthy_node(instance) is not node or not instance.managed or _list_actions(instance):
             return False
+        if not all(self._read_verdicts(node)):
+            return False
         needs_score = any(each.scores_standbys for each in self._profiles)
         return not self._is_behind(instance, node) and (promotion_score(instance, node)[1] or not needs_score)
+
+    def _read_verdicts(self, standby: Node) -> list[bool | None]:
+        """Return whether a standby is current, or None if that is open, for each primitive that both nodes ask."""
+        primary = find_healthy_node(self._primary) if self._primary is not None else None
+        names = (
+            VERDICT_PREFIX + name for name, each in zip(list_primitives(self._clone), self._profiles) if each.query
+        )
+        values = (primary.attrs.get(name) for name in names if primary is not None and name in standby.attrs)
+        return [parse_verdict(value).get(standby.name) for value in values if value]
 
     def _is_behind(self, instance: Resource, node: Node) -> bool:
         return promotion_score(instance, node)[0] < 0 and not any(each.records_status for each in self._profiles)

@@ -1,0 +1,29 @@
+"""How the Galera query logs in, and what it concludes."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.model.replica_queries.galera import query_galera
+from hashell.model.replica_state import State
+from tests.model.workloads.queries import replay
+
+OUTPUT = "wsrep_cluster_status\t{}\nwsrep_local_state_comment\t{}\nwsrep_on\tON\nwsrep_reject_queries\tNONE\n"
+OUTPUT += "wsrep_provider_options\tpc.ignore_sb = false\n"
+
+
+@pytest.mark.parametrize(
+    ("component", "local", "state"),
+    [
+        ("Primary", "Synced", State.CURRENT),
+        ("Primary", "Donor/Desynced", State.CURRENT),
+        ("Primary", "Joined", State.BEHIND),
+        ("non-Primary", "Initialized", State.BLOCKED),
+    ],
+)
+def test_state_follows_the_component_and_the_node(component: str, local: str, state: State) -> None:
+    answer, (_, client) = replay(query_galera, {}, "check\0secret\0\0\0", OUTPUT.format(component, local))
+    assert (answer.state, answer.position, answer.defects) == (state, None, ())
+    assert "--user=check" in client.argv
+    assert client.env["MYSQL_PWD"] == "secret"
+    assert "secret" not in repr(client.argv)

@@ -1,0 +1,144 @@
+"""The PostgreSQL query against a real primary and its synchronous standby."""
+
+from __future__ import annotations
+
+import subprocess
+
+import pytest
+
+from hashell.model.replica_queries.postgresql import build_psql, query_paf, query_pgsql
+from hashell.model.replica_state import Answer, State, describe_gap
+from tests.deploy.paf import conftest as servers
+from tests.deploy.paf.conftest import Site, site  # noqa: F401
+from tests.model.workloads.queries import drive, execute
+from tests.support.patience import wait_until
+
+
+class Pair:
+    def __init__(self, made: Site) -> None:
+        self.site = made
+        self.instances = {"primary": made.primary, "node": made.clone()}
+        made.follow(self.instances["node"])
+        for node in self.instances:
+            self.set(node, "fsync", "on")
+            self.set(node, "synchronous_standby_names", 'ANY 1 ("primary", node, third)')
+        wait_until(lambda: self.ask("primary").is_synchronous and self.is_level(), "a synchronous standby")
+
+    def params(self, node: str) -> dict[str, str]:
+        instance = self.instances[node]
+        return {"bindir": str(servers.BINDIR), "pghost": instance.host, "pgport": instance.port}
+
+    def ask(self, node: str) -> Answer:
+        return drive(query_paf, self.params(node), node, execute)
+
+    def is_level(self) -> bool:
+        primary = self.ask("primary")
+        return primary.state is State.CURRENT and not describe_gap(primary, self.ask("node"))
+
+    def run(self, node: str, sql: str) -> str:
+        return execute(build_psql(self.params(node), sql, is_paf=True))
+
+    def set(self, node: str, name: str, value: str) -> None:
+        self.run(node, f"ALTER SYSTEM SET {name} = '{value}'; SELECT pg_reload_conf()")
+
+    def append(self, node: str, file: str, line: str) -> None:
+        with (self.instances[node].datadir / file).open("a") as stream:
+            print(line, file=stream)
+
+    def wait_for_defect(self, node: str, text: str) -> None:
+        wait_until(lambda: any(text in defect for defect in self.ask(node).defects), f"a defect with {text}")
+
+
+@pytest.fixture
+def pair(site: Site) -> Pair:  # noqa: F811
+    return Pair(site)
+
+
+def test_healthy_pair_is_level_before_and_after_a_switchover(pair: Pair) -> None:
+    primary, standby = pair.ask("primary"), pair.ask("node")
+    assert (primary.defects, standby.defects) == ((), ())
+    assert primary.minimums == standby.minimums
+    assert {name for name in primary.shared if primary.shared[name] != standby.shared[name]} == {"port"}
+    params = {**pair.params("node"), "psql": f"{servers.BINDIR}/psql", "rep_mode": "async"}
+    assert drive(query_pgsql, params, "node", execute).state is State.CURRENT
+
+    old, new = pair.instances.values()
+    pair.site.stop(old)
+    wait_until(lambda: pair.ask("node").state is State.DISCONNECTED, "a disconnected standby")
+    pair.site.query(new, "SELECT pg_promote()")
+    assert pair.ask("node").state is State.BLOCKED
+    assert pair.ask("node").history != primary.history
+    pair.append("primary", "postgresql.conf", f"primary_conninfo = 'host={new.host} port={new.port}'")
+    pair.site.follow(old)
+    wait_until(lambda: not describe_gap(pair.ask("node"), pair.ask("primary")), "a level standby")
+
+
+def test_drifted_settings_are_defects(pair: Pair) -> None:
+    drifts = {
+        "synchronous_commit": "local",
+        "synchronous_standby_names": "node",
+        "fsync": "off",
+        "full_page_writes": "off",
+        "default_transaction_read_only": "on",
+        "primary_conninfo": "host=virtual.invalid password=secret application_name=primary",
+        "listen_addresses": "localhost",
+        "hot_standby": "off",
+        "wal_level": "minimal",
+        "max_wal_senders": "0",
+        "recovery_target_timeline": "current",
+        "port": "6000",
+    }
+    pair.run("primary", "ALTER DATABASE template1 SET synchronous_commit = off")
+    pair.wait_for_defect("primary", "database template1")
+    assert not pair.ask("primary").is_synchronous
+    # Only a standby would look for the host in primary_conninfo.
+    pair.site.stop(pair.instances["node"])
+    (pair.instances["node"].datadir / "standby.signal").unlink()
+    pair.site.start(pair.instances["node"])
+    for name, value in drifts.items():
+        pair.set("node", name, value)
+        pair.wait_for_defect("node", name)
+    assert "secret" not in repr(pair.ask("node"))
+    assert not any("invalid," in defect for defect in pair.ask("node").defects)
+
+
+def test_drifted_files_and_slots_are_reported(pair: Pair) -> None:
+    before = pair.ask("primary")
+    pair.append("primary", "pg_hba.conf", "host replication all 192.0.2.1/32 reject")
+    assert pair.ask("primary").shared == before.shared
+    pair.append("primary", "pg_hba.conf", "host all all 192.0.2.0/24 md5")
+    pair.run("primary", "SELECT pg_create_physical_replication_slot('backup')")
+    changed = pair.ask("primary").shared.items() - before.shared.items()
+    assert {name for name, _ in changed} == {"pg_hba.conf", "replication slots"}
+    for file, line in (("pg_hba.conf", "host all"), ("postgresql.conf", "work_mem = much")):
+        pair.append("primary", file, line)
+        pair.wait_for_defect("primary", file)
+    pair.append("node", "postgresql.conf", "no such syntax")
+    pair.wait_for_defect("node", "postgresql.conf")
+
+
+def test_raised_limit_counts_on_a_primary_at_once_and_on_a_standby_after_its_restart(pair: Pair) -> None:
+    for node in pair.instances:
+        pair.run(node, "ALTER SYSTEM SET max_connections = 200")
+    assert [pair.ask(node).minimums["max_connections"] for node in pair.instances] == [200, 100]
+    assert pair.ask("primary").defects == ()
+
+
+def test_paused_replay_is_reported_and_blocks_commits_that_wait_for_it(pair: Pair) -> None:
+    pair.run("node", "SELECT pg_wal_replay_pause()")
+    assert pair.ask("node").state is State.PAUSED
+    argv = build_psql(pair.params("primary"), "", is_paf=True).argv
+    sql = "SET synchronous_commit = remote_apply; INSERT INTO rows VALUES ('waiting')"
+    with subprocess.Popen([*argv, "-c", sql], user="postgres", cwd="/") as client:
+        try:
+            wait_until(lambda: pair.ask("primary").state is State.BLOCKED, "blocked commits")
+        finally:
+            client.kill()
+    pair.run("node", "SELECT pg_wal_replay_resume()")
+    wait_until(pair.is_level, "a level standby")
+
+
+def test_delayed_replay_has_no_applied_position(pair: Pair) -> None:
+    pair.set("node", "recovery_min_apply_delay", "1h")
+    wait_until(lambda: pair.run("primary", "INSERT INTO rows VALUES ('late')") or pair.ask("node").applied is None)
+    assert pair.is_level()

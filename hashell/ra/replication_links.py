@@ -16,7 +16,7 @@ from lxml import etree
 from hashell.model.replica_state import Command
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.drbd import DRBD, DRBD_CONFIG, list_objects
-from hashell.model.workloads.postgresql import PAF, PGSQL
+from hashell.model.workloads.postgresql import PAF, PGSQL, build_psql
 from hashell.ra.agent_types import AgentId
 from hashell.ra.server_queries import CommandError, run_command
 
@@ -133,15 +133,7 @@ async def _require_silence(source: str, address: str, port: int) -> None:
 
 async def _terminate_wal_sender(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
     """End the process that sends WAL to a node. Both agents make a standby connect under its node's name."""
-    if profile_of(agent) is PGSQL:
-        psql, user = params.get("psql") or "/usr/bin/psql", params.get("pgdba")
-        host, database = params.get("pghost") or params.get("socketdir"), params.get("pgdb") or "template1"
-    else:
-        psql, user = f"{params.get('bindir') or '/usr/bin'}/psql", params.get("system_user")
-        host, database = params.get("pghost") or "/var/run/postgresql", "postgres"
-    options = ["-XAtw", "-v", "ON_ERROR_STOP=1", "-v", f"node={node}", "-p", params.get("pgport") or "5432"]
-    options += ["-d", database, *(["-h", host] if host else [])]
-    command = Command((psql, *options), user or "postgres", stdin=_TERMINATE)
+    command = build_psql(params, _TERMINATE, "-v", f"node={node}", is_paf=profile_of(agent) is PAF)
     return "t" in (await run_command(command, _COMMAND_SECONDS)).split()
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.replica_queries.drbd import query_drbd
 from hashell.model.replica_state import Answer, State
+from hashell.model.workloads.drbd import query_drbd
 from tests.model.workloads.queries import replay
 
 PEER = """exists connection name:r0 conn-name:peer connection:{} role:{}

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.replica_queries.galera import query_galera
 from hashell.model.replica_state import State
+from hashell.model.workloads.galera import query_galera
 from tests.model.workloads.queries import replay
 
 OUTPUT = "wsrep_cluster_status\t{}\nwsrep_local_state_comment\t{}\nwsrep_on\tON\nwsrep_reject_queries\tNONE\n"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.replica_queries import mariadb
 from hashell.model.replica_state import Answer, State
+from hashell.model.workloads import mariadb
 from tests.model.workloads.queries import replay
 
 VARIABLES = {name: good[0] for name, (good, _) in mariadb._REQUIRED.items()} | dict.fromkeys(mariadb._FILTERS, "")

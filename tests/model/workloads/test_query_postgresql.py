@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from hashell.model.replica_queries.postgresql import query_paf, query_pgsql
 from hashell.model.replica_state import State
+from hashell.model.workloads.postgresql import query_paf, query_pgsql
 from tests.model.workloads.queries import replay
 
 SETTINGS = {

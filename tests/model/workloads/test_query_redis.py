@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.replica_queries.redis import query_redis
 from hashell.model.replica_state import Answer, State
+from hashell.model.workloads.redis import query_redis
 from tests.model.workloads.queries import replay
 
 INFO = {"role": "master", "master_replid": "ab", "master_repl_offset": "77", "loading": "0", "aof_enabled": "1"}

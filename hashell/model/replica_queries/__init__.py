@@ -1,1 +1,0 @@
-"""Queries that ask a running server for its replication state. No I/O."""

@@ -46,7 +46,7 @@ async def test_output_is_logged_without_secrets(tmp_path: Path, caplog: pytest.L
     with caplog.at_level(logging.INFO):
         registry = AgentRegistry.of(settings)
         watch = FailureWatch(settings, registry, lambda _resource, _cause: None)
-        runs = AgentRuns(settings, registry, watch, lambda _, result: results.put_nowait(result))
+        runs = AgentRuns(settings, registry, watch, registry.run, lambda _, result: results.put_nowait(result))
         runs.start(RunAgent(run=1, job=job))
         result = await results.get()
         await watch.close()

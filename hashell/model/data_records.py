@@ -186,8 +186,11 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
     if not old:
         return []
     new = reader.read(after, transient=transient)
+    removed = _read_node_attributes(before).keys() - _read_node_attributes(after).keys()
     overridden = []
     for key, record in old.items():
+        if key.node in removed and (holders := find_holders(before, record.resource)) and removed.isdisjoint(holders):
+            continue  # the node is gone, and the data is elsewhere
         successor = find_successor(record.resource, before, after)
         heir = record.resource if successor is None else successor.get("id", "")
         if key.kind == "ban":  # its id follows the name of the clone

@@ -168,3 +168,13 @@ def test_failover_check_needs_a_primary_and_a_current_standby(site: Site, agent,
         checks = check_failover(Context(connection, Scope()))
     assert {check.state for check in checks} - {State.NOTE} == {state}, checks
     assert all("current" in check.advice for check in checks if check.state is State.PROBLEM)
+
+
+@pytest.mark.parametrize(("node", "is_loss"), [("node3", False), ("node1", True)])
+def test_deleting_a_node_is_an_override_only_if_it_has_the_data(site: Site, node: str, is_loss: bool) -> None:
+    site.load(f"{FENCING}primitive db ocf:heartbeat:pgsqlms\nclone dbs db meta promotable=true\n")
+    site.load(f"property dc-version={DC_VERSION}\n")
+    site.write(attributes("master-db", "1001", "1000", "-1000"))
+    site.write(prop(SET_ID, f"{PREFIX}db", "node1 node2"))
+    printed = site.run("-F", OVERRIDE, "node", "delete", node, "--all")
+    assert ("outdated replica" in printed) is is_loss

@@ -21,6 +21,7 @@ from hashell.status.metrics import Metrics, collect_metrics
 if TYPE_CHECKING:
     from lxml import etree
 
+    from hashell.model.replica_state import Replica
     from hashell.model.votes import Votes
     from hashell.status.crm_mon.facts import Facts
     from hashell.status.membership.ring_status import RingView
@@ -50,12 +51,25 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
     yield _plain("pacemaker_config_last_change", "When the configuration was last changed, epoch seconds", moment)
     yield _fencing_proofs(facts.cib)
     board = facts.board()
+    yield from replica_families(board.replicas)
     yield _count_by_kind("problems", "Number of problems that `hashell status` reports", problems_of(board))
     yield _count_by_kind(
         "notices",
         "Number of notices that `hashell status` reports, such as disabled resources and configuration warnings",
         notices_of(board),
     )
+
+
+def replica_families(replicas: Sequence[Replica]) -> list[GaugeMetricFamily]:
+    """Return the metrics for the replicas' state and lag, without those that have no value."""
+    labels = ["resource", "node"]
+    states = GaugeMetricFamily(PREFIX + "replica_state", "1 for the state of each replica", labels=[*labels, "state"])
+    lags = GaugeMetricFamily(PREFIX + "replica_lag_seconds", "How far a standby is behind its primary", labels=labels)
+    for each in replicas:
+        states.add_metric([each.resource, each.node, each.finding.state], 1.0)
+        if each.finding.lag is not None:
+            lags.add_metric([each.resource, each.node], each.finding.lag)
+    return [family for family in (states, lags) if family.samples]
 
 
 def _fencing_proofs(cib: etree._Element) -> GaugeMetricFamily:

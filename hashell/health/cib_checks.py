@@ -84,7 +84,7 @@ def check_status(context: Context) -> Iterator[Check]:
     """Report the problems and notices that `hashell status` shows, pending nodes and missing clone instances."""
     board = context.board
     found: dict[str, list[Check]] = {kind: [] for kind in _HEALTHY}
-    for problem in problems_of(board):
+    for problem in problems_of(replace(board, replica_problems=())):
         found[problem.kind].append(_convert(problem, State.PROBLEM))
     notices = notices_of(board)
     found["node"] += [_convert(notice, State.PROBLEM) for notice in notices if notice.state == PENDING]
@@ -142,6 +142,21 @@ def _check_replicas(context: Context) -> Iterator[Check]:
         if 0 < len(promoted) < (wanted := min(clone.clone.promoted_max, len(allowed))):
             message = f"{clone.id} is promoted on only {len(promoted)} of {wanted} nodes"
             yield Check("replicas", State.PROBLEM, message, f"`why {clone.id}` shows the reason", resource=clone.id)
+
+
+def check_replica_states(context: Context) -> Iterator[Check]:
+    """Report the replicas' problems. A clone passes only if the servers of all its instances have answered."""
+    board, id = context.board, "status-replicas"
+    for clone in (view for view in board.resources if view.kind in ("promotable", "clone")):
+        problems = [each for each in board.replica_problems if each.subject == clone.id]
+        yield from (replace(_convert(p, State.UNKNOWN if p.notice else State.PROBLEM), id=id) for p in problems)
+        states = {each.node: each.finding.state for each in board.replicas if each.resource in board.parts(clone)}
+        if (states or clone.kind == "promotable") and (unasked := sorted(set(clone.nodes) - set(states))):
+            message = f"the replication of {clone.id} was not checked on {' '.join(unasked)}: the agent's word counts"
+            yield Check(id, State.NOTE, message, resource=clone.id)
+        elif not problems and len(states) > 1 and set(states.values()) == {"current"}:
+            message = f"all {len(states)} servers of {clone.id} report that they are current"
+            yield Check(id, State.OK, message, resource=clone.id, examined=tuple(states))
 
 
 def check_safeguards(context: Context) -> list[Check]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 
@@ -38,6 +39,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "configuration": cib_checks.check_configuration,
     "fencing": fencing.check_fencing,
     "status-cluster": cib_checks.check_status,
+    "status-replicas": cib_checks.check_replica_states,
     "controller": controllers.check_controllers,
     "replication": replication.check_replication,
     "safeguards": cib_checks.check_safeguards,
@@ -65,6 +67,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
 #: The checks whose remedies change what the scheduler does. Those of `status` have been tried already.
 _CHANGING = ("safeguards", "mounts", "activity", "services")
 _FULL_CHECK = "`cluster health` includes them, if root runs it on a node without options"
+_REPLICA_SECONDS = 20.0  # the longest wait for a connecting replica, on which its primary decides after 15 s
 #: Takes the id of the check that begins, the number of finished checks, and their total.
 Progress = Callable[[str, int, int], None]
 
@@ -80,7 +83,12 @@ def check_health(connection: Connection, scope: Scope | None = None, on_progress
         with translate_errors():
             checks = tuple(network.check_voter(connection, source))
         return Report((*checks, Check("scope", State.NOTE, "this node is a voter and runs no resources", advice)))
-    return Report(tuple(run_checks(Context(connection, scope or Scope()), on_progress)))
+    context = Context(connection, scope or Scope())
+    deadline = time.monotonic() + (_REPLICA_SECONDS if context.is_live else 0)
+    while {each.notice for each in context.board.replica_problems} == {True} and time.monotonic() < deadline:
+        time.sleep(1)
+        context = Context(connection, context.scope)
+    return Report(tuple(run_checks(context, on_progress)))
 
 
 def run_checks(context: Context, on_progress: Progress | None = None) -> Iterator[Check]:
@@ -127,7 +135,9 @@ def _redact(check: Check, secrets: set[str]) -> Check:
 
 
 def _is_superseded(context: Context, check: Check) -> bool:
-    """Return whether a host check's result repeats or contradicts a failed or stalled CIB write in the status."""
+    """Return whether a result repeats or contradicts the status: a failed CIB write, or a replica's problem."""
+    if check.id in ("failover", "differences") and check.state is State.OK:  # both promise a failover
+        return bool(context.board.replica_problems)
     if check.id == "storage" and check.state is State.OK:
         return any(report.has_write_problem for report in context.board.storage)
     failing = (report.node for report in context.board.storage if report.error)

@@ -51,6 +51,7 @@ def convert_board(board: Board) -> results.Status:
         resources=tuple(_convert_resources(board)),
         problems=tuple(map(_convert_problem, problems_of(board))),
         notices=tuple(map(_convert_problem, notices_of(board))),
+        replicas=tuple(results.Replica(**each) for each in board.describe_replicas()),
     )
 
 

@@ -36,6 +36,7 @@ from hashell.status.why.explanation import Answer, Cause, Explanation
 from hashell.status.why.failover import HostFindings
 from hashell.status.why.logs import add_evidence, mark_loss
 from hashell.status.why.nodes import explain_node, explain_voter, is_node
+from hashell.status.why.promotion import add_replicas
 
 
 def explain_state(context: Context, names: list[str], *, thorough: bool = False) -> Explanation:
@@ -90,6 +91,8 @@ def explain_state(context: Context, names: list[str], *, thorough: bool = False)
     found = build_explanation(
         cib, *names, lease=lease, fencing=fencing, waits=waits, excluded=excluded, hosts=hosts, ring=ring
     )
+    if cib.xpath("configuration/resources/*[self::clone or self::master]//@id[.=$id]", id=base_name(found.resource)):
+        found = add_replicas(found, context.board_with_membership())
     _warn_of_timeouts(context, Cib(cib), names[0].partition("@")[0], found)
     return _add_signs(_add_logs(context, found), signs)
 

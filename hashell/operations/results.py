@@ -61,6 +61,19 @@ class Resource:
 
 
 @dataclass(frozen=True)
+class Replica:
+    """What the server of a running instance reports about its replication."""
+
+    resource: str  #: the id of the primitive
+    node: str
+    primary: bool
+    state: str  #: current, connecting, behind, disconnected, paused, blocked or unknown
+    cause: str  #: of any state but current
+    lag: int | None  #: seconds since the primary had a write that this standby lacks, if that is known
+    defects: tuple[str, ...]  #: the settings that defeat a failover
+
+
+@dataclass(frozen=True)
 class Problem:
     """A problem in the cluster status that the API returns, with its suggested remedy.
 
@@ -90,6 +103,7 @@ class Status:
     resources: tuple[Resource, ...]  #: each container is followed by its members
     problems: tuple[Problem, ...]
     notices: tuple[Problem, ...]
+    replicas: tuple[Replica, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.dc_waits import read_waits
-from hashell.client.faults import read_faults
+from hashell.client.faults import read_faults, read_replicas
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
@@ -78,7 +78,7 @@ async def query_daemon_state(cluster: Cluster) -> tuple[DaemonState, _Element]:
         state = replace(state, unresponsive_controller=await cluster.find_unresponsive_controller(AGAIN_SECONDS))
     if state.unresponsive_controller is None:
         await ask("waits")
-    return state, cib
+    return replace(state, replicas=await read_replicas(cluster.source, cib)), cib
 
 
 class DaemonWatch:
@@ -86,6 +86,7 @@ class DaemonWatch:
 
     def __init__(self, cluster: Cluster, settings: NodeSettings, changed: Callable[[], None]) -> None:
         self._queries = _list_queries(cluster) | {"ring": lambda: read_ring(settings)}  # with links and statistics
+        self._queries["replicas"] = lambda: read_replicas(cluster.source, self._cib)  # `read` stores that first
         self._changed = changed
         self._state = DaemonState()
         self._tasks: set[asyncio.Task[None]] = set()
@@ -97,6 +98,7 @@ class DaemonWatch:
         if cib.get("dc-uuid") != self._dc and self._state.unresponsive_controller == "":
             self._state = replace(self._state, unresponsive_controller=None)  # that was the previous DC
         self._dc = cib.get("dc-uuid")
+        self._cib: _Element = cib
         states = cib.findall("status/node_state")
         before, self._nodes = self._nodes, [(is_member(each), each.get("expected"), len(each)) for each in states]
         if before == self._nodes:

@@ -78,7 +78,8 @@ def serve(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFact
     def serve(trouble: Trouble) -> LiveSource:
         source, state = LiveSource(NodeSettings(state_dir=tmp_path_factory.mktemp("node"))), trouble.daemons
         answers = {"read_members": state.ring, "read_ring": state.ring, "lease_of": state.lease}
-        for name, answer in (answers | {"read_faults": state.faults, "read_waits": state.waits}).items():
+        answers |= {"read_faults": state.faults, "read_waits": state.waits, "read_replicas": state.replicas}
+        for name, answer in answers.items():
             monkeypatch.setattr(daemon_queries, name, AsyncMock(return_value=answer))
         monkeypatch.setattr(LiveCluster, "open", AsyncMock(return_value=FakeCluster(source, trouble)))
         if trouble.earlier is not None:

@@ -24,6 +24,7 @@ from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state,
 from tests.status import incidents
 from tests.status.clusters import cluster, ring_with_voter
 from tests.status.dashboard.test_config_warnings import site
+from tests.status.replicated import BLOCKED, DISCONNECTED, PAUSED, UNKNOWN, WELL, database, reports
 from tests.status.test_failure_rate import crashed
 from tests.status.why.situations import location, standby_node
 
@@ -195,6 +196,10 @@ TROUBLES = {
     "not promoted": trouble(cib(PROMOTABLE, states=state(1, ran("sql")) + state(2, ran("sql")), quorum=False)),
     "no promotion score": trouble(cib(PROMOTABLE, states=state(1, ran("sql", "promote")) + state(2, ran("sql")))),
     "diverged standby": trouble(diverged_standby()),
+    "paused and silent standbys": trouble(database(), replicas=reports(n2=PAUSED, n3=UNKNOWN)),
+    "blocked primary": trouble(database(), replicas=reports(n1=BLOCKED, n2=DISCONNECTED, n3=None)),
+    "defect": trouble(database(), replicas=reports(n2=WELL._replace(defects=("fsync is off",)))),
+    "unlisted standby": trouble(database(listed="n1 n3"), replicas=reports()),
     "warning": trouble(cib(site(together=False))),
     "warnings": trouble(cib("".join(site(together=False, number=number) for number in range(1, 5)))),
 }

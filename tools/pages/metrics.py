@@ -9,9 +9,10 @@ from prometheus_client.core import GaugeMetricFamily
 
 from hashell.client.sources import FileSource
 from hashell.exporter import drbd, health_collector, sbd
-from hashell.exporter.cluster_metrics import corosync_families
+from hashell.exporter.cluster_metrics import corosync_families, replica_families
 from hashell.exporter.collector import COLLECTOR_TIMEOUT, ClusterCollector
 from hashell.exporter.main import PORT
+from hashell.model.replica_state import Finding, Replica, State
 from hashell.status.membership.ring_status import LinkView, RingView, Votes
 from tools.pages.markdown import GENERATED, code_list, table
 
@@ -91,6 +92,7 @@ def page() -> str:
         cib.write_text(_CIB, encoding="utf-8")
         families = [*ClusterCollector(FileSource(cib)).collect(), *corosync_families(_RING)]
     families += [*build_storage_families(), *health_collector.build_families()]
+    families += replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0))])
     rows = [
         (f"`{family.name}`", code_list(sorted(family.samples[0].labels)), family.documentation) for family in families
     ]

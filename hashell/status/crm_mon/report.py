@@ -83,13 +83,14 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
     worst_first, noticed = problems_of(board), notices_of(board)
     problems, notices = ([directed(each.text) for each in found] for found in (worst_first, noticed))
     if form == "json":
-        told = {"problems": problems, "notices": notices}
+        told = {"problems": problems, "notices": notices, "replicas": board.describe_replicas()}
         return json.dumps({**report_json(report_xml(facts)), **told}, indent=2, ensure_ascii=False)
     # What the cluster is about to do by itself comes first, because it may make any action unnecessary.
     urgent = [each for each in noticed if each.has_countdown]
     urgent += merge_by_urgency(worst_first, (each for each in noticed if each.strands))
     lines = [*map(directed, _list_headlines(facts, urgent)), status_report(facts, form).rstrip("\n")]
-    for heading, found in (("Needs Attention:", problems), ("Notices:", notices)):
+    replicas = sorted(f"{r.id} on {r.nodes[0]}: {r.replication}" for r in board.resources if r.replication)
+    for heading, found in (("Replicas:", replicas), ("Needs Attention:", problems), ("Notices:", notices)):
         lines += ["", heading, *(f"  * {each}" for each in found)] if found else []
     return "\n".join([*lines, ""])
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import itertools
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from hashell.client.fencing.gaps import FencingGap
     from hashell.model.faults import ActiveFault
     from hashell.model.operation.duplicates import Duplicate
+    from hashell.model.replica_state import Replica
     from hashell.model.wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
     from hashell.status.dashboard.problem import Problem
@@ -122,11 +123,13 @@ class ResourceView:
     ticket: str = ""  # a required ticket that this site lacks
     unseen: bool = False  # it may be running in another partition
     unmonitored: int = 0  # if it runs without a monitor for its role, an unused interval in seconds
+    replication: str = ""  # the state and lag of its replica, unless that is a primary that is well
+    is_unfit: bool = False  # its replica has a problem
 
     @property
     def problem(self) -> bool:
         missing = (self.inactive or self.lacks_promoted) and not (self.next_action or self.unseen)
-        return self.failed or self.blocked or self.lost or self.failed_instances > 0 or missing
+        return self.failed or self.blocked or self.lost or self.failed_instances > 0 or missing or self.is_unfit
 
     @property
     def unwatched(self) -> bool:
@@ -174,7 +177,7 @@ class ResourceView:
             "not monitored": bool(self.unmonitored) and not self.maintenance,
             "disabled": disabled,
         }
-        return [name for name, on in marks.items() if on] + ([self.pending] if self.pending else [])
+        return [name for name, on in marks.items() if on] + list(filter(None, (self.replication, self.pending)))
 
 
 def failure_text(operation: str, resource: str, node: str, result: str, reason: str, often: str = "") -> str:
@@ -289,7 +292,9 @@ class Board:
     unable_to_join: tuple[str, ...] = ()  # nodes that keep failing to join the membership
     membership: Membership = field(default_factory=Membership)
     risks: tuple[Problem, ...] = ()  #: failed probes and, in the monitor, failed health checks
-    unpromotable: tuple[Problem, ...] = ()  #: notices about clones whose replicas cannot be promoted
+    unpromotable: tuple[Problem, ...] = ()  #: the standbys that their scores bar, as input for `replica_problems`
+    replicas: tuple[Replica, ...] = ()
+    replica_problems: tuple[Problem, ...] = ()  #: those marked as notices may be over soon, and are not in the status
     diagnoses: tuple[Problem, ...] = ()  #: causes and tried remedies, from `hashell.status.diagnosis`
     start_alone: StartAloneView | None = None  # of the queried node, while its only peer is absent
     storage: tuple[StorageReport, ...] = ()
@@ -314,6 +319,12 @@ class Board:
             return time.mktime(time.strptime(self.last_change, "%a %b %d %H:%M:%S %Y"))
         except (ValueError, OverflowError):
             return 0.0
+
+    def describe_replicas(self) -> list[dict[str, Any]]:
+        """Return the replicas with the keys of the JSON output."""
+        return [
+            dict(r.finding._asdict(), resource=r.resource, node=r.node, primary=r.is_primary) for r in self.replicas
+        ]
 
     def count_running(self) -> tuple[int, int]:
         """Return the (running, total) resource counts for the status summary.

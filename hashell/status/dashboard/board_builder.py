@@ -242,6 +242,10 @@ def with_daemon_state(board: Board, cib: etree._Element, beside: DaemonState, no
     version = CibQuery(cib).options().get("dc-version")
     foreign = version is not None and HASHELL_MARKER not in version
     fencing = add_reasons(cib, beside.fencing)
+    if not board.partial and (beside.replicas is not None or any(r.kind == "promotable" for r in board.resources)):
+        from hashell.status.dashboard.replicas import with_replicas  # most clusters have none
+
+        board = with_replicas(board, cib, beside.replicas, now)
     return replace(
         board,
         failures=tuple(_add_rate(failure, beside.failure_rates) for failure in board.failures),

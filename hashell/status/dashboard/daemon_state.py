@@ -11,6 +11,7 @@ from hashell.status.membership.absent_nodes import Membership
 
 if TYPE_CHECKING:
     from hashell.model.faults import ActiveFault
+    from hashell.model.replica_state import Replica
     from hashell.model.wait_reasons import Wait
     from hashell.stack.wire.cib.storage_report import StorageReport
     from hashell.status.dashboard.problem import Problem
@@ -33,6 +34,7 @@ class DaemonState:
     waits: tuple[Wait, ...] = ()  #: as the DC publishes them
     storage: Sequence[StorageReport] = ()
     faults: tuple[ActiveFault, ...] = ()
+    replicas: tuple[Replica, ...] | None = None  #: None if no reports were requested
     unresponsive_since: int = 0  #: epoch seconds, 0 = unknown
     ring: RingView | None = None
     failure_rates: Mapping[str, tuple[int, int]] = field(default_factory=dict)  # by failure: how often, and since when

@@ -42,7 +42,6 @@ def notices_of(board: Board) -> list[Problem]:
         *_move_notices(board),
         *_unmonitored_notices(board),
         *_confinement_notices(board),
-        *board.unpromotable,
         *describe_faults(board, notices=True),
     ]
     found += [*_standby(board), *_rejoin_notices(board), *_fencing_notices(board)]

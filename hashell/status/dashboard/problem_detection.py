@@ -93,6 +93,7 @@ def problems_of(board: Board) -> list[Problem]:
     for one in (each for each in board.confined if each.is_disconnected and each.places):
         what, name, node = f"{one.resource} lacks a failover target: {one.text()}", one.resource, one.nodes[0]
         found.append(Problem(what, f"why {name} {node}", _WHY, "resource", name, node, severe=False))
+    found += (each for each in board.replica_problems if not each.notice)
     found += _past_failure_problems(board)
     found += list_storage_problems(board)
     for held in (each for each in board.move_constraints if not board.is_moving(each)):

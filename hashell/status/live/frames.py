@@ -20,6 +20,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.faults import ActiveFault
+from hashell.model.replica_state import Replica
 from hashell.model.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
@@ -39,7 +40,7 @@ from hashell.status.membership.ring_xml import add_ring, decode_ring
 MAX_FRAME_BYTES = 64 * 1024 * 1024
 KEEPALIVE_FRAME = b"\0"
 # The types that the state's classes import only for type checking.
-_DEFERRED_TYPES = (ActiveFault, LeaseView, NodeLists, Problem, RingView, StorageReport, SurvivorState, Wait)
+_DEFERRED_TYPES = (ActiveFault, LeaseView, NodeLists, Problem, Replica, RingView, StorageReport, SurvivorState, Wait)
 
 
 def cib_frame(cib: etree._Element) -> bytes:

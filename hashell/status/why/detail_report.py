@@ -31,6 +31,7 @@ from hashell.status.time_formats import host_moment
 from hashell.status.why.dc_waits import add_waits
 from hashell.status.why.explanation import Cause, Explanation, walk
 from hashell.status.why.fencing import describe_fencing, headline
+from hashell.status.why.promotion import add_replicas
 from hashell.status.why.resources import explain_resource
 
 if TYPE_CHECKING:
@@ -93,7 +94,7 @@ def build_resource_details(
     try:
         waits = shot.board.waits
         explanation = add_waits(explain_resource(shot.cib, name, node, waits=waits), shot.cib, waits)
-        story.add("Why", [*_describe_failover_start(shot, name), *explanation.lines(called)])
+        story.add("Why", [*_describe_failover_start(shot, name), *add_replicas(explanation, shot.board).lines(called)])
         story.suggest_commands(*suggest_commands(explanation, shot.board.places(name)))
         story.by_hand = list_manual_repairs(explanation)
     except HashellError as error:

@@ -30,13 +30,26 @@ from hashell.status.why.bans import (
     ticket_cause,
 )
 from hashell.status.why.colocations import assigned_node_names, constraint_remedy, locate_partner
-from hashell.status.why.explanation import Answer, Cause, Goal
+from hashell.status.why.explanation import Answer, Cause, Explanation, Goal
 from hashell.status.why.failures import describe_comparison, offer_paf_promotion
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
     from hashell.stack.pengine import Node, Resource
+    from hashell.status.dashboard.board import Board
     from hashell.status.why.decisions import SchedulerDecisions
+
+
+def add_replicas(explanation: Explanation, board: Board) -> Explanation:
+    """Return the explanation of a resource with its replicas' problems first, and the other replicas' state last."""
+    tops = (view for view in board.resources if not view.depth and view.kind != "primitive")
+    ids = next((parts for parts in map(board.parts, tops) if base_name(explanation.resource) in parts), set())
+    problems = [each for each in board.replica_problems if each.subject in ids and explanation.node in ("", each.node)]
+    answers = [*(Answer(question="replica", text=each.what) for each in problems), *explanation.answers]
+    for view in (view for view in board.resources if view.replication and view.id in ids):
+        if explanation.node in ("", *view.nodes) and all(each.node not in view.nodes for each in problems):
+            answers.append(Answer(question="replica", text=f"{view.id} on {view.nodes[0]} is {view.replication}"))
+    return replace(explanation, answers=tuple(each for each in answers if not problems or each.question != "node-lost"))
 
 
 def role_answer(case: SchedulerDecisions, rsc: Resource) -> Answer | None:

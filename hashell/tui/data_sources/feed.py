@@ -58,12 +58,12 @@ async def run_until_first_done(*parts: Coroutine[None, None, str]) -> str:
 def _seconds_until_expiry(shot: Snapshot) -> float | None:
     """Return the seconds until a status snapshot becomes outdated even without a CIB change, or None for never.
 
-    Two parts of the status depend on the time. A resource that is about to start is reported as a problem once its
-    grace period ends. A recent fencing event is shown for only a few minutes.
+    A resource that is about to start, or a replica that is about to follow its primary, is reported as a problem once
+    its grace period ends. A recent fencing event is shown for only a few minutes.
     """
     ends = [event.when + RECENT_FENCING_SECONDS - shot.when for event in shot.board.fenced]
     ends = [left for left in ends if left > 0]
-    if any(view.next_action for view in shot.board.resources):
+    if any(view.next_action for view in shot.board.resources) or any(p.notice for p in shot.board.replica_problems):
         ends.append(GRACE)
     return min(ends) + 1 if ends else None
 

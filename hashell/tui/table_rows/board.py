@@ -180,7 +180,7 @@ def _row(board: Board, view: ResourceView, parts: tuple[ResourceView, ...], fold
     up = "mark" if any(each.unwatched for each in (view, *parts)) else "ok"
     state_word = "bad" if view.problem else up if view.nodes else "dim" if "disabled" in flags else "warn"
     cells.append((view.state, state_word))
-    cells.append((", ".join(flags), "bad" if view.problem else "warn"))
+    cells.append((", ".join(flags), "bad" if view.problem else "dim" if flags == [view.replication] else "warn"))
     cells.append((view.agent or view.kind, "dim"))
     return Row(view.key, tuple(cells), "resource", view.id, view.nodes[0] if len(view.nodes) == 1 else "")
 

@@ -7,17 +7,16 @@ from typing import TYPE_CHECKING
 
 from hashell.client.sources import LiveSource, Source
 from hashell.model.faults import ATTRIBUTE, HANDLER_ATTRIBUTE, ActiveFault, parse_faults
+from hashell.model.replica_state import VERDICT_PREFIX, Replica, list_replicas
 from hashell.stack.wire.attrd.client import AttrdClient
+from hashell.stack.wire.attrd.replica_reports import read_reports
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.model.replica_state import Replica
-
 _TIMEOUT = 2.0
-_VERDICT_PREFIX = "#standbys-"  # as in `replica_state`, which a cluster without replicas need not import
 
 
 async def read_faults(source: Source) -> tuple[ActiveFault, ...]:
@@ -42,12 +41,9 @@ async def read_faults(source: Source) -> tuple[ActiveFault, ...]:
 async def read_replicas(source: Source, cib: _Element) -> tuple[Replica, ...] | None:
     """Return the instances that have a report, () if the attribute manager does not answer, or None if no node asks."""
     names = {pair.get("name", "") for pair in cib.iterfind("status/node_state/transient_attributes/*/nvpair")}
-    resources = sorted(name.removeprefix(_VERDICT_PREFIX) for name in names if name.startswith(_VERDICT_PREFIX))
+    resources = sorted(name.removeprefix(VERDICT_PREFIX) for name in names if name.startswith(VERDICT_PREFIX))
     if not resources or not isinstance(source, LiveSource):
         return None
-    from hashell.model.replica_state import list_replicas
-    from hashell.stack.wire.attrd.replica_reports import read_reports
-
     client = AttrdClient(source.settings, "hashell")
     try:
         async with asyncio.timeout(_TIMEOUT):

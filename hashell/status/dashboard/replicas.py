@@ -8,7 +8,7 @@ from lxml.etree import _Element
 
 from hashell.lightclass import replace
 from hashell.model.replica_list import find_current_nodes
-from hashell.model.replica_state import VERDICT_PREFIX, Finding, Replica, State
+from hashell.model.replica_state import Finding, Replica, State, list_asking_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.status.dashboard.board import Board, ResourceView
@@ -18,7 +18,6 @@ from hashell.status.dashboard.problem import Problem
 SETTLING_SECONDS = 30
 _PHRASES = {State.DISCONNECTED: "does not follow the primary", State.UNKNOWN: "is in an unknown state"}
 _EARLY = Finding(State.CONNECTING, "its clone has just been started or changed")
-_ASKS = "status/node_state[@uname=$node]/transient_attributes/*/nvpair[@name=$name]"
 
 
 def with_replicas(board: Board, cib: _Element, reports: Sequence[Replica] | None, now: float) -> Board:
@@ -67,7 +66,7 @@ def _collect_findings(
     if is_settling and primaries and not any(each.is_primary and each.node in primaries for each in reports):
         reports = []  # they are from before the promotion
     missing = _EARLY if is_settling else Finding(State.UNKNOWN, "its node has published no answer")
-    asking = (node for node in views if views[node].managed and cib.xpath(_ASKS, node=node, name=VERDICT_PREFIX + name))
+    asking = (node for node in list_asking_nodes(cib, name) if node in views and views[node].managed)
     return dict.fromkeys(asking, missing) | {each.node: each.finding for each in reports}
 
 

@@ -8,10 +8,10 @@ import pytest
 
 from hashell.model.replica_state import Answer, State, describe_gap
 from hashell.model.workloads.postgresql import build_psql, query_paf, query_pgsql
-from tests.workloads.paf import conftest as servers
-from tests.workloads.paf.conftest import Site, site  # noqa: F401
 from tests.model.workloads.queries import drive, execute
 from tests.support.patience import wait_until
+from tests.workloads.paf import conftest as servers
+from tests.workloads.paf.conftest import Site, site  # noqa: F401
 
 
 class Pair:

@@ -24,7 +24,7 @@ from hashell.ra.systemd import unit_name
 
 #: Agents that contact hosts outside the cluster.
 _OUTSIDE = "aliyun|aws|azure-ev|gcp|ibm|oci|openstack|osc|powervs|dnsupdate|vmware|ping|booth|smb-share"
-_INTRUSIVE = [f"{name}$" for name, profile in PROFILES.items() if profile.has_intrusive_monitor]
+_INTRUSIVE = [name for name, profile in PROFILES.items() if profile.has_intrusive_monitor]
 #: LVM rescans all disks. Route needs the virtual IP.
 _UNSAFE = {"monitor": "|".join([_OUTSIDE, *_INTRUSIVE]), "validate-all": f"{_OUTSIDE}|LVM|Route"}
 _HISTORY = "status/node_state[@uname='{}']/lrm/lrm_resources/lrm_resource[@id='{}']/lrm_rsc_op"

@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING
 
 from hashell.client.connection import Connection
 from hashell.client.sources import LiveSource, Source
+from hashell.grammar.editable_cib import Cib
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
-from hashell.model.replica_list import SET_PATH, find_current_nodes
+from hashell.model.replica_list import SET_PATH, TRACK_REPLICAS, find_current_nodes
 from hashell.model.replica_state import State, list_asking_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
 
 #: Looks and seconds between them for a standby that is still connecting, or is about to be listed.
 _LOOKS, _LOOK_SECONDS = 80, 0.25
+_REMEDY = "repair that first; a standby without all writes is promoted only by `resource force-promote`"
 
 
 def find_unready_successors(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
@@ -40,13 +42,14 @@ def find_unready_successors(before: _Element, after: _Element, source: Source | 
     if not isinstance(source, LiveSource):
         return
     query = CibQuery(before)
-    for name in (each.get("id", "") for each in query.primitives() if profile_of(query.agent(each)).query):
-        asking = list_asking_nodes(before, name)
+    for primitive in (each for each in query.primitives() if profile_of(query.agent(each)).query):
+        name = primitive.get("id", "")
+        asking = list_asking_nodes(before, name) if query.meta(primitive).flag(TRACK_REPLICAS, default=True) else []
         primaries = [node for node, is_promoted in _locate(before, name).items() if is_promoted] if asking else []
         if len(primaries) != 1 or primaries[0] not in asking:
             continue
-        successors = _list_successors(after, name, primaries[0])
-        if not successors or {*successors} - {*asking} or successors == _list_successors(before, name, primaries[0]):
+        successors, stays = _predict(after, name, primaries[0])
+        if not successors or {*successors} - {*asking} or (successors, stays) == _predict(before, name, primaries[0]):
             continue
         with closing(Connection(place=lambda: source)) as connection:
             try:
@@ -56,7 +59,7 @@ def find_unready_successors(before: _Element, after: _Element, source: Source | 
                 continue
         if cause:
             message = f"{name} cannot be switched over from {primaries[0]}: {cause}"
-            yield Risk(Harm.DATA_LOSS, message, "repair the replication first", hazard=Hazard.OUTDATED_REPLICA)
+            yield Risk(Harm.DATA_LOSS, message, _REMEDY, hazard=Hazard.OUTDATED_REPLICA)
 
 
 def _locate(cib: _Element, name: str) -> dict[str, bool]:
@@ -65,24 +68,20 @@ def _locate(cib: _Element, name: str) -> dict[str, bool]:
     return {node: view.role == "Promoted" for view in views if not view.failed for node in view.nodes}
 
 
-def _list_successors(cib: _Element, name: str, primary: str) -> list[str]:
-    """Return the nodes of which one is meant to take over from a primary, also if the cluster cannot promote it."""
-    query, places = CibQuery(cib), _locate(cib_after_transition(cib), name)
-    if places.get(primary):  # The list may be all that keeps it there.
-        unlisted = deepcopy(cib)
-        for lists in unlisted.iterfind(SET_PATH.removeprefix("/cib/")):
+def _predict(cib: _Element, name: str, primary: str) -> tuple[list[str], bool]:
+    """Return the nodes of which one is meant to take over from a primary, and whether that stays nevertheless."""
+    config, places = Cib(deepcopy(cib)), _locate(cib_after_transition(cib), name)
+    if stays := places.get(primary, False):  # The list may be all that keeps it there.
+        for lists in config.root.iterfind(SET_PATH.removeprefix("/cib/")):
             del lists[:]
-        places = _locate(cib_after_transition(unlisted), name)
+        wanted = _locate(cib_after_transition(config.root), name)
+        # An instance that is only starting may take over later, once it is listed.
+        places = {node: True for node in _locate(cib, name) if wanted.get(node)}
     if promoted := [node for node, is_promoted in places.items() if is_promoted]:
-        return [] if primary in promoted else promoted
-    roles = (
-        role
-        for each in query.primitives()
-        if each.get("id") == name
-        for role in query.meta(each).possible("target-role")
-    )
+        return [] if primary in promoted else promoted, stays
+    roles = config.query.meta(config.resource(name)).possible("target-role") if places else ()
     is_demotion = any(role.lower() in ("unpromoted", "slave") for role in roles)
-    return [] if is_demotion else sorted(places.keys() - {primary})
+    return [] if is_demotion else sorted(places.keys() - {primary}), stays
 
 
 async def _explain_refusal(cluster: Cluster, name: str, primary: str, successors: Sequence[str]) -> str:

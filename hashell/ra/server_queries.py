@@ -10,7 +10,7 @@ from hashell.model.secrets import redact_configuration
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.redaction import redact_values
 from hashell.ra.registry import AGENT_WORKING_DIRECTORY
-from hashell.ra.secrets import SecretMissing, resolve
+from hashell.ra.secrets import resolve
 from hashell.ra.subprocess_runner import RunningProcess
 
 _SECONDS = 3.0
@@ -35,7 +35,7 @@ async def ask_server(query: Query, job: AgentJob, node: str, secrets: Path) -> A
     except StopIteration as end:
         answer: Answer = end.value
         return answer
-    except (CommandError, OSError, LookupError, ValueError, SecretMissing) as error:
+    except Exception as error:  # unexpected output must not end the executor
         cause = redact_configuration(redact_values(str(error), job.params, hidden))
         return Answer(State.UNKNOWN, f"its server gives no answer ({cause[:_LONGEST_CAUSE]})")
 

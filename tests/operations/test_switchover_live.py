@@ -106,6 +106,17 @@ def test_switchover_is_refused_from_a_link_failure_until_its_repair(site):
     site.run("-w node standby node1")
     assert site.list_primaries() == ["node2"]
 
+    site.run("-w node online node1")
+    wait_until(lambda: site.list_primaries() == ["node1"] and site.list_states() == ["current", "current"])
+    site.set_server("node2", 11, "down")
+    wait_until(lambda: site.list_current() == ["node1"])
+    site.run("-y --accept-risk outdated-replica -w configure location away db-clone role=Promoted 200: node2")
+    site.run("-y node standby node1", ExitCode.REFUSED)
+    site.run("-y --accept-risk outdated-replica -w node standby node1")
+    assert site.list_primaries() == []
+    site.run("-y resource force-promote db node2")
+    assert site.list_primaries() == ["node2"]
+
 
 def test_demotion_keeps_a_lacking_standby_from_its_promotion(site):
     site.set_server("node1", 11)

@@ -9,14 +9,14 @@ from hashell.model.workloads.mariadb import SERVER, build_client
 # The agent takes its defaults from this shell file. The shell's errors could quote the password.
 _READ_LOGIN = """for file in /etc/sysconfig/clustercheck /etc/default/clustercheck; do
     if test -f $file; then . $file >/dev/null 2>&1; break; fi
-done; printf '%s\\0' "$MYSQL_USERNAME" "$MYSQL_PASSWORD" "$MYSQL_HOST" "$MYSQL_PORT"
+done; printf '%s\\n' "$MYSQL_USERNAME" "$MYSQL_PASSWORD" "$MYSQL_HOST" "$MYSQL_PORT"
 """
 _SQL = """SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_cluster_status', 'wsrep_local_state_comment');
 SHOW GLOBAL VARIABLES WHERE Variable_name IN ('wsrep_on', 'wsrep_provider_options', 'wsrep_reject_queries');"""
 
 
 def query_galera(params: Mapping[str, str], node: str) -> Generator[Command, str, Answer]:
-    user, stored, host, port, _ = (yield Command(("sh", "-c", _READ_LOGIN))).split("\0")
+    user, stored, host, port, _ = (yield Command(("sh", "-c", _READ_LOGIN))).split("\n")
     password = "" if is_true(params.get("check_passwd_use_empty")) else params.get("check_passwd") or stored or None
     options = [f"--{name}={value}" for name, value in (("host", host), ("port", port)) if value]
     output = yield build_client(params, _SQL, params.get("check_user") or user or "root", password, *options)

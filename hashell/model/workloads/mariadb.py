@@ -96,4 +96,7 @@ _MYSQL = SERVER._replace(services=("mariadb", "mysql", "mysqld"), needs_address=
 _MARIADB = _MYSQL._replace(
     nodes_parameter="node_list", elects_primary=True, has_write_timeout=lambda _, is_promotable: is_promotable
 )
-PROFILES = {"mysql": _MYSQL._replace(check_level=10), "mariadb": _MARIADB._replace(query=query_mariadb)}
+PROFILES = {
+    "mysql": _MYSQL._replace(check_level=10),
+    "mariadb": _MARIADB._replace(demotes_in_place=True, query=query_mariadb),
+}

@@ -23,7 +23,8 @@ _NAMES = f"""{_LIMITS} {" ".join(_HARMFUL)} synchronous_commit synchronous_stand
 # Reading pg_file_settings updates this session's pending_restart, so it comes first. PostgreSQL does not record when a
 # wait began, so an old statement counts as blocked only if it still waits after a pause.
 _WAITING = "pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '2 s'"
-_SQL = rf"""SELECT coalesce(json_agg(f), '[]') AS files FROM pg_file_settings f
+_SQL = rf"""SET jit = off;
+SELECT coalesce(json_agg(f), '[]') AS files FROM pg_file_settings f
   WHERE error !~ 'without restarting' AND NOT applied \gset
 SELECT ARRAY(SELECT pid FROM {_WAITING}) AS waiting \gset
 SELECT pg_sleep(0.3) WHERE :'waiting' <> '{{}}';
@@ -59,7 +60,11 @@ SELECT to_json(answer) FROM (SELECT NOT standby AS is_primary,
 
 def build_psql(params: Mapping[str, str], sql: str, *options: str, is_paf: bool) -> Command:
     """Return the command that runs SQL as the superuser, over the connection that the agent uses."""
-    env = {"PGCONNECT_TIMEOUT": "2", "PGOPTIONS": "-c statement_timeout=2500 -c jit=off", "PGAPPNAME": "hashell"}
+    env = {
+        "PGCONNECT_TIMEOUT": "2",
+        "PGOPTIONS": "-c statement_timeout=2500 -c search_path=pg_catalog",
+        "PGAPPNAME": "hashell",
+    }
     if is_paf:
         psql, user = f"{params.get('bindir') or '/usr/bin'}/psql", params.get("system_user") or "postgres"
         host, database = params.get("pghost"), "postgres"
@@ -116,7 +121,7 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
         position=row["position"],
         applied=None if is_primary or is_delayed else row["applied"],
         history=row["history"],
-        is_synchronous=is_paf and is_primary and waits and not row["exempt"],  # pgsql drops a lost standby
+        is_synchronous=is_primary and waits and not row["exempt"],  # pgsql asks the cluster before it stops waiting
         defects=(*_check_settings(row, params, node, is_paf), *_check_synchrony(row, params, node, is_paf)),
         minimums={name: strictest(int(text) for text in pair if text.isdigit()) for name, pair in limits.items()},
         shared=shared,

@@ -235,6 +235,8 @@ class Controller(StateMachine):
             self.lrm.write_again()
         self.preparation.settle()
         self.te.counts.changed(diff)
+        if self.te.active and self.te.replicas.apply_verdicts(diff, self.te.graph):
+            self.te.restart("A standby has caught up")
         if self._concerns_transition(diff):
             self.te.replicas.record_scores(diff)
             busy = self.te.has_pending_actions()

@@ -78,7 +78,8 @@ class ReplicaWatch:
             result = await run_agent(job)
             instance.is_running = is_running(result) and (result.rc != OcfCode.OK or profile.runs_standbys)
             return result
-        standbys = instance.review.list_exposed() if job.action == "demote" and instance.is_running else []
+        is_exposed = job.action == "demote" and instance.is_running and profile.demotes_in_place
+        standbys = instance.review.list_followers() if is_exposed else []
         instance.change, instance.due = job.action, 0.0
         instance.run, instance.review = os.urandom(4).hex(), ReplicaReview(node)
         try:
@@ -89,8 +90,9 @@ class ReplicaWatch:
         instance.is_running = has_server and is_running(result)
         if standbys and instance.is_running:
             with contextlib.suppress(IpcError, TimeoutError):
-                gaps = await find_gaps(self._attrd, name, node, standbys)
-                return replace(result, reason=replica_state.LACKING_PREFIX + " ".join(gaps)) if gaps else result
+                if (gaps := await find_gaps(self._attrd, name, node, standbys)) is not None:
+                    return replace(result, reason=replica_state.LACKING_PREFIX + " ".join(gaps)) if gaps else result
+            log.warning("cannot compare the standbys of %s with its demoted server, which gives no answer", name)
         return result
 
     async def _follow(self, name: str, instance: _Instance) -> None:

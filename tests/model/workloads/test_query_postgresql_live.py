@@ -128,7 +128,7 @@ def test_paused_replay_is_reported_and_blocks_commits_that_wait_for_it(pair: Pai
     pair.run("node", "SELECT pg_wal_replay_pause()")
     assert pair.ask("node").state is State.PAUSED
     argv = build_psql(pair.params("primary"), "", is_paf=True).argv
-    sql = "SET synchronous_commit = remote_apply; INSERT INTO rows VALUES ('waiting')"
+    sql = "SET synchronous_commit = remote_apply; INSERT INTO public.rows VALUES ('waiting')"
     with subprocess.Popen([*argv, "-c", sql], user="postgres", cwd="/") as client:
         try:
             wait_until(lambda: pair.ask("primary").state is State.BLOCKED, "blocked commits")
@@ -140,5 +140,7 @@ def test_paused_replay_is_reported_and_blocks_commits_that_wait_for_it(pair: Pai
 
 def test_delayed_replay_has_no_applied_position(pair: Pair) -> None:
     pair.set("node", "recovery_min_apply_delay", "1h")
-    wait_until(lambda: pair.run("primary", "INSERT INTO rows VALUES ('late')") or pair.ask("node").applied is None)
+    wait_until(
+        lambda: pair.run("primary", "INSERT INTO public.rows VALUES ('late')") or pair.ask("node").applied is None
+    )
     assert pair.is_level()

@@ -163,7 +163,10 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "lrmd/executor_base.py": {"dropped an executor request": BAD_CLIENT, "cannot get the metadata": ANSWERED},
     "lrmd/fence_resources.py": {"connection to the fencer lost": RECONNECTS},
     "lrmd/fenced_peers.py": {"keeps its replication link": LogOnly("the service's own timeout ends the link")},
-    "lrmd/replica_watch.py": {"is not current": Status("replicas._check_finding")},
+    "lrmd/replica_watch.py": {
+        "cannot compare the standbys": LogOnly("the switchover goes on, as after a crash"),
+        "is not current": Status("replicas._check_finding"),
+    },
     "lrmd/running_agents.py": {"internal error in the executor": FAILED, "in _log_output()": DETAIL},
     "lrmd/state_machine.py": {
         "from unknown client": BAD_CLIENT,

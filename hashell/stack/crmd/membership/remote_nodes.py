@@ -41,7 +41,7 @@ class RemoteNode:
     double: bool = False  # refused because its address belongs to another node
     unused: bool = False  # never connected since it was fenced or gracefully shut down
     is_new: bool = False  # added under this DC, and neither connected nor fenced since
-    active_before: frozenset[str] = frozenset()  # the primitives that ran in the cluster when it was added
+    active_before: frozenset[str] = frozenset()  # the primitives that have run in the cluster since it was added
     connected_at: float = 0.0  # monotonic time at which it last came online
     orphaned: float | None = None  # monotonic time at which its connection host was lost
     announced: float | None = None  # monotonic time at which a connection to it was last reported
@@ -130,11 +130,11 @@ class RemoteNodes:
         """Add the remote nodes that the CIB defines to the controller's cache, and drop those no longer defined."""
         names, known, looked = names_in(nodes_matching(cib, REMOTE_NODES_XPATH)), self._nodes, self._looked
         self._nodes = {name.lower(): known.get(name.lower()) or RemoteNode(name, is_new=looked) for name in names}
-        if added := [node for key, node in self._nodes.items() if node.is_new and key not in known]:
+        if added := [node for node in self._nodes.values() if node.is_new]:
             histories = cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
             active = frozenset(base_name(history.get("id", "")) for history in histories if was_active(history))
             for node in added:
-                node.active_before = active
+                node.active_before |= active
         self._looked = True
         for node in self._nodes.values():
             if (node.unused or node.is_new) and _has_active_resources(cib, node.name):

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 
 from lxml import etree
 
+from hashell.model.replica_state import VERDICT_PREFIX
+
 # Attributes that the scheduler or the controller reads whatever the configuration is.
 _BUILT_IN = frozenset(
     {"is-managed", "maintenance", "resource-discovery-enabled", "shutdown", "site-name", "standby", "terminate"}
@@ -47,6 +49,8 @@ class AttributeUsage:
     def may_read(self, name: str) -> bool:
         """Return whether the value of the named node attribute can affect a transition."""
         name = name.lower()
+        if name.startswith(VERDICT_PREFIX):  # `ReplicaKeeper` decides; PAF checks only an unbroken switchover
+            return False
         if self.names is None or not name:
             return True
         return name in self.names or name in _BUILT_IN or name.startswith(_BUILT_IN_PREFIXES)

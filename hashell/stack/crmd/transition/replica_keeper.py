@@ -25,7 +25,7 @@ from hashell.model.replica_list import (
     build_section,
     format_nodes,
 )
-from hashell.model.replica_state import LACKING_PREFIX
+from hashell.model.replica_state import LACKING_PREFIX, VERDICT_PREFIX, parse_verdict
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
@@ -38,8 +38,8 @@ from hashell.stack.crmd.transition.graph import Action, Transition
 Release = Callable[[bool], None]
 
 
-def _find_plan(graph: Transition, action: Action) -> ListPlan | None:
-    return next((plan for plan in graph.replica_plans if base_name(action.resource_id) in plan.primitives), None)
+def _find_plan(graph: Transition, resource: str) -> ListPlan | None:
+    return next((plan for plan in graph.replica_plans if base_name(resource) in plan.primitives), None)
 
 
 class ReplicaKeeper:
@@ -139,15 +139,33 @@ class ReplicaKeeper:
 
     def remove_lacking(self, action: Action, reason: str, graph: Transition) -> bool:
         """Remove the standbys that a demotion's exit reason names, and return whether there were any."""
-        if action.task != "demote" or not reason.startswith(LACKING_PREFIX):
+        plan = _find_plan(graph, action.resource_id)
+        if plan is None or action.task != "demote" or not reason.startswith(LACKING_PREFIX):
             return False
-        plan, lacking = _find_plan(graph, action), reason.removeprefix(LACKING_PREFIX).split()
-        listed = (self._values.get(plan.resource) or "").split() if plan and plan.may_change else []
-        if plan is None or action.node not in listed or set(listed).isdisjoint(lacking):
-            return False
-        remaining = (node for node in listed if node not in lacking)
-        self._commit(plan.resource, format_nodes(remaining, action.node if plan.starts_with_primary else ""))
-        return True
+        return self._remove(plan, action.node, reason.removeprefix(LACKING_PREFIX).split())
+
+    def apply_verdicts(self, diff: etree._Element, graph: Transition) -> bool:
+        """Remove the standbys that a verdict in a CIB change condemns, and return whether another may return.
+
+        The next transition could come too late, because a primary's failure ends its verdict.
+        """
+        may_return = False
+        for node_id, name, value in list_written_attributes(diff):
+            plan = _find_plan(graph, name.removeprefix(VERDICT_PREFIX)) if name.startswith(VERDICT_PREFIX) else None
+            if plan is not None and (primary := self._ctx.identity("", node_id)):
+                verdict, listed = parse_verdict(value), (self._values.get(plan.resource) or "").split()
+                self._remove(plan, primary.name, [node for node in verdict if not verdict[node]])
+                may_return |= any(verdict[node] and node not in listed for node in verdict)
+        return may_return
+
+    def _remove(self, plan: ListPlan, primary: str, standbys: Collection[str]) -> bool:
+        """Remove standbys on the word of a listed node. The next transition commits that."""
+        listed = (self._values.get(plan.resource) or "").split()
+        remaining = [node for node in listed if node not in standbys]
+        may_change = self._ctx.have_quorum or self._ctx.options.no_quorum_policy == "ignore"
+        if is_due := may_change and primary in remaining and remaining != listed:
+            self._write(plan.resource, format_nodes(remaining, primary if plan.starts_with_primary else ""))
+        return is_due
 
     def _update(self, resource: str, value: str | None, graph: Transition) -> None:
         """Write a list, and commit it unless this is one of two nodes, which must first fence the other."""
@@ -164,7 +182,7 @@ class ReplicaKeeper:
 
     def delay(self, action: Action, graph: Transition, release: Release) -> bool:
         """Return whether an action must wait for a commit of its list. If so, `release` is called afterwards."""
-        if (plan := _find_plan(graph, action)) is None:
+        if (plan := _find_plan(graph, action.resource_id)) is None:
             return False
         if action.task == "promote":
             return self._delay_promotion(plan, action.node, release)

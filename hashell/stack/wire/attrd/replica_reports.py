@@ -24,7 +24,7 @@ async def read_reports(client: AttrdClient, resource: str) -> dict[str, Report]:
 
     reports = {}
     for node, value in (await client.query(REPORT_PREFIX + resource) or {}).items():
-        with contextlib.suppress(ValueError):
+        with contextlib.suppress(ValueError, RecursionError):
             reports[node] = from_json(Report, json.loads(value or ""))
     return reports
 

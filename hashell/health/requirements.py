@@ -251,7 +251,7 @@ class Requirements:
 
 def is_self_contained(query: CibQuery, primitive: _Element) -> bool:
     """Return whether a primitive depends on no other resource, except for IP addresses."""
-    top = [primitive, *primitive.iterancestors("group", "clone", "master")][-1]
+    top = Cib.top_of(primitive, ("group", "clone", "master"))
     own = {each.get("id") for each in top.iter("primitive", "group", "clone", "master")}
     own |= {tag.get("id") for tag in query.root.iterfind("configuration/tags/*") if own & {r.get("id") for r in tag}}
     needed = {each.get("id") for each in primitive.itersiblings("primitive", preceding=True) if top.tag != "primitive"}

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
+from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.requirements import SERVERS
 from hashell.model.values.ids import base_name
@@ -28,7 +29,7 @@ def list_services(context: Context, nodes: Collection[str]) -> Iterator[Service]
     mounts = [query.parameters(p).get("directory") for p in query.primitives() if query.agent(p).type == "Filesystem"]
     for element in query.primitives():
         id, agent = element.get("id", ""), query.agent(element)
-        top = [element, *element.iterancestors("group", "clone", "master", "bundle")][-1]
+        top = Cib.top_of(element)
         if agent.is_fencing or agent.is_remote or top.tag == "bundle":
             continue
         active = {node for view in context.board.resources if base_name(view.id) == id for node in view.nodes}

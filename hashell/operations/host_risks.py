@@ -46,7 +46,7 @@ def _summarize(cib: _Element) -> list[object]:
     for primitive in query.primitives():
         agent = query.agent(primitive)
         if agent.klass in _UNIT_CLASSES or agent.type == "Filesystem" or profile_of(agent).grants_delegations:
-            top = [primitive, *primitive.iterancestors("group", "clone", "master", "bundle")][-1]
+            top = Cib.top_of(primitive)
             is_managed = query.meta(primitive).flag("is-managed", default=True)
             directories = query.parameters(primitive).possible("directory")
             found.append((agent, directories, is_managed, top.get("id"), top.tag, query.is_promotable(top)))

@@ -25,10 +25,8 @@ PROC_DRBD = Path("/proc/drbd")
 _ANSWER_SECONDS = 0.2
 _COMMAND_SECONDS = 30.0
 _TERMINATE = "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE lower(application_name) = lower(:'node')"
-
-
-class LinkError(Exception):
-    """A link was left to its timeout. The message gives the cause."""
+#: The errors that leave a link to its timeout. KeyError stands for an unknown user.
+ERRORS = (CommandError, OSError, KeyError, ValueError, etree.XMLSyntaxError)
 
 
 def has_links(agent: AgentId, params: Mapping[str, str]) -> bool:
@@ -39,16 +37,13 @@ def has_links(agent: AgentId, params: Mapping[str, str]) -> bool:
 
 
 async def end_link(agent: AgentId, params: Mapping[str, str], node: str) -> bool:
-    """End a running resource's link to a fenced node, and return whether it had one. Raises LinkError."""
-    try:
-        if profile_of(agent) is not DRBD:
-            return await _terminate_wal_sender(agent, params, node)
-        version = PROC_DRBD.read_text()
-        if version.startswith("version: 9."):
-            return await _disconnect_drbd_9(params, node)
-        return version.startswith("version: 8.4") and await _disconnect_drbd_8(params, node)
-    except (CommandError, OSError, KeyError, ValueError, etree.XMLSyntaxError) as error:  # KeyError: an unknown user
-        raise LinkError(str(error)) from error
+    """End a running resource's link to a fenced node, and return whether it had one. Raises one of ERRORS."""
+    if profile_of(agent) is not DRBD:
+        return await _terminate_wal_sender(agent, params, node)
+    version = PROC_DRBD.read_text()
+    if version.startswith("version: 9."):
+        return await _disconnect_drbd_9(params, node)
+    return version.startswith("version: 8.4") and await _disconnect_drbd_8(params, node)
 
 
 async def _disconnect_drbd_8(params: Mapping[str, str], node: str) -> bool:
@@ -61,7 +56,7 @@ async def _disconnect_drbd_8(params: Mapping[str, str], node: str) -> bool:
         return False
     address = peer.find("address")
     if address is None or address.get("family") not in ("ipv4", "ipv6"):
-        raise LinkError("DRBD does not use TCP")
+        raise CommandError("DRBD does not use TCP")
     await _require_silence(own.findtext("address", ""), address.text or "", int(address.get("port", "")))
     await _reconnect(drbdadm, resource)
     return True
@@ -82,7 +77,7 @@ async def _disconnect_drbd_9(params: Mapping[str, str], node: str) -> bool:
         return False
     paths = list_objects(events, "path")
     if not paths:
-        raise LinkError("DRBD does not report the node's address")
+        raise CommandError("DRBD does not report the node's address")
     for path in paths:
         source, _ = _parse_address(path["local"])
         await _require_silence(source, *_parse_address(path["peer"]))
@@ -98,9 +93,9 @@ async def _reconnect(program: tuple[str, ...], *connection: str) -> None:
 
 
 def _parse_address(text: str) -> tuple[str, int]:
-    """Return the host and the port of a path's address, such as `ipv6:[2001:db8::1]:7788`. Raises LinkError."""
+    """Return the host and the port of a path's address, such as `ipv6:[2001:db8::1]:7788`. Raises CommandError."""
     if not (address := re.fullmatch(r"ipv[46]:\[?(.+?)\]?:(\d+)", text)):
-        raise LinkError("DRBD does not use TCP")
+        raise CommandError("DRBD does not use TCP")
     return address[1], int(address[2])
 
 
@@ -117,7 +112,7 @@ def _is_connected(host: etree._Element) -> bool:
 
 
 async def _require_silence(source: str, address: str, port: int) -> None:
-    """Raise LinkError if the peer accepts or refuses a connection to its DRBD port.
+    """Raise CommandError if the peer accepts or refuses a connection to its DRBD port.
 
     If the wrong host was switched off, the connection is all that keeps DRBD from having two primaries.
     """
@@ -128,7 +123,7 @@ async def _require_silence(source: str, address: str, port: int) -> None:
     except OSError as error:
         if not isinstance(error, ConnectionError):
             return
-    raise LinkError("the node still answers on the replication network")
+    raise CommandError("the node still answers on the replication network")
 
 
 async def _terminate_wal_sender(agent: AgentId, params: Mapping[str, str], node: str) -> bool:

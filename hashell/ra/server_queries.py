@@ -19,7 +19,7 @@ _SYSTEM_PATH = "/usr/sbin:/sbin:/usr/local/sbin:/usr/bin:/bin"
 
 
 class CommandError(Exception):
-    """A command has failed or timed out."""
+    """A command has failed or timed out, or it is not safe to run."""
 
 
 async def ask_server(query: Query, job: AgentJob, node: str, secrets: Path) -> Answer:

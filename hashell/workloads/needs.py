@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from hashell.grammar.editable_cib import Cib
 from hashell.model.query import CibQuery
 from hashell.model.workloads import profile_of
 
@@ -71,7 +72,7 @@ def find_primaries(
         if not profile.workload or (not with_stopped and query.is_stopped(primitive)):
             continue
         id, params = primitive.get("id", ""), query.parameters(primitive, attributes)
-        top = [primitive, *primitive.iterancestors("group", "clone", "master", "bundle")][-1]
+        top = Cib.top_of(primitive)
         if profile.has_write_timeout(params, query.is_promotable(top)):
             found.append(Primary(id, top.get("id", ""), profile.workload, dict(params), top.tag == "bundle"))
     return found

@@ -13,7 +13,8 @@ import pytest
 
 from hashell.ra import replication_links
 from hashell.ra.agent_types import AgentId
-from hashell.ra.replication_links import LinkError, end_link, has_links
+from hashell.ra.replication_links import ERRORS, end_link, has_links
+from hashell.ra.server_queries import CommandError
 
 DRBD = AgentId.parse("ocf:linbit:drbd")
 CONNECTED = (
@@ -125,21 +126,21 @@ def test_peer_that_answers_stays_connected(drbd: Drbd, accepts: bool, version: i
         drbd.peer.listen(5)
     else:
         drbd.peer.close()
-    with pytest.raises(LinkError):
+    with pytest.raises(CommandError):
         drbd.fence("node2")
     assert not drbd.list_calls()
 
 
 def test_failed_disconnection_is_reported_and_still_followed_by_a_connection(drbd: Drbd) -> None:
     drbd.program.write_text(drbd.program.read_text() + "[ $1 = connect ]\n")
-    with pytest.raises(LinkError):
+    with pytest.raises(CommandError):
         drbd.fence("node2")
     assert drbd.list_calls()[-1] == "connect r0"
 
 
 @pytest.mark.parametrize("params", [{"system_user": "no such user"}, {"system_user": "root", "bindir": "/nowhere"}])
 def test_psql_that_cannot_run_is_reported(params: dict[str, str]) -> None:
-    with pytest.raises(LinkError):
+    with pytest.raises(ERRORS):
         asyncio.run(end_link(AgentId.parse("pgsqlms"), params, "node2"))
 
 

@@ -65,7 +65,7 @@ class FencedPeers:
         try:
             if await replication_links.end_link(job.agent, job.params, node):
                 log.info("ended the replication link of %s to the fenced node %s", job.resource, node)
-        except replication_links.LinkError as error:
+        except replication_links.ERRORS as error:
             log.warning(
                 "%s keeps its replication link to the fenced node %s until its timeout: %s", job.resource, node, error
             )

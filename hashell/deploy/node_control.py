@@ -13,7 +13,7 @@ from contextlib import closing, suppress
 
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import NO_CLUSTER_HINT, CommandFailed, Progress, failed
-from hashell.client.factory import open_cluster
+from hashell.client.factory import connect
 from hashell.client.host import Host, last_line, map_hosts
 from hashell.client.loop_thread import LoopThread
 from hashell.client.sources import LiveSource, is_running
@@ -114,14 +114,11 @@ def _drain_together(progress: ProgressCallback, hosts: Sequence[Host]) -> list[s
 
     async def drain() -> None:
         async with asyncio.timeout(_DRAIN_SECONDS):
-            cluster = await open_cluster(LiveSource(settings))
-            try:
+            async with connect(LiveSource(settings)) as cluster:
                 names.extend(await _select_drainable(cluster, hosts))
                 if names:
                     mark_changed(progress)
                     await set_transient_together(cluster, names, "standby", "on")
-            finally:
-                await cluster.close()
 
     if pid:
         with suppress(HashellError, OSError), closing(LoopThread()) as loop:  # a timeout is an OSError

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.client.diagnostics import failed
-from hashell.client.factory import open_cluster
+from hashell.client.factory import connect
 from hashell.client.host import Host, Permissions, all_hosts, in_cluster, map_hosts
 from hashell.client.sources import LiveSource
 from hashell.client.voters import resource_hosts
@@ -183,16 +183,13 @@ def edit_live_cib(source: LiveSource, edit: Callable[[set[str]], set[str]]) -> N
     """Change the revoked ids in the CIB of a cluster with quorum, outside the history of `configure rollback`."""
 
     async def change() -> None:
-        cluster = await open_cluster(source)
-        try:
+        async with connect(source) as cluster:
             if await cluster.lacks_quorum():
                 raise failed("this node has no quorum", reason="no-quorum")
             with cluster.without_record():
                 listed = read_revoked(await cluster.cib())
                 if edit(listed) != listed:
                     await cluster.change(lambda cib: write_revoked(cib.root, edit(read_revoked(cib.root))))
-        finally:
-            await cluster.close()
 
     try:
         asyncio.run(asyncio.wait_for(change(), _CIB_SECONDS))

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from hashell.client.factory import open_cluster
+from hashell.client.factory import connect
 from hashell.client.fencing.devices import FenceDevice, NodeFencing, fencing_of_nodes
 from hashell.client.fencing.gaps import device_users
 from hashell.client.host import Host, last_line
@@ -117,12 +117,9 @@ async def query_device(source: Source, device: str, target: str) -> tuple[State,
     `source` selects the node that runs the query.
     """
     try:
-        cluster = await open_cluster(source)
-        try:
+        async with connect(source) as cluster:
             async with asyncio.timeout(_TIMEOUT):
                 test = await cluster.ask_fence_device(device, target)
-        finally:
-            await cluster.close()
     except TimeoutError:
         return State.PROBLEM, f"no answer within {_TIMEOUT:.0f} s"
     except HashellError as error:

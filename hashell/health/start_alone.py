@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
-from hashell.client.factory import open_cluster
+from hashell.client.factory import connect
 from hashell.client.fencing.devices import find_power_levels
 from hashell.client.fencing.gaps import device_users
 from hashell.client.sources import LiveSource
@@ -114,11 +114,8 @@ async def _require_permission(cluster: Cluster) -> None:
 
 
 async def _attempt(settings: NodeSettings) -> None:
-    cluster = await open_cluster(LiveSource(settings))
-    try:
+    async with connect(LiveSource(settings)) as cluster:
         await start_alone(cluster)
-    finally:
-        await cluster.close()
 
 
 def main(arguments: list[str]) -> int:

@@ -19,7 +19,7 @@ async def test_device_that_reports_a_member_as_off_fails_only_while_the_ring_wor
 ) -> None:
     cluster = AsyncMock()
     cluster.ask_fence_device.return_value = FenceTest("power", "node3", False, "off", is_off=True)
-    monkeypatch.setattr(fence_devices, "open_cluster", AsyncMock(return_value=cluster))
+    monkeypatch.setattr("hashell.client.factory.open_cluster", AsyncMock(return_value=cluster))
     monkeypatch.setattr(fence_devices, "is_ring_stalled", AsyncMock(return_value=is_stalled))
     found, reason = await fence_devices.query_device(LiveSource(Mock()), "power", "node3")
     assert found is state and "node3" in reason

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.client.factory import open_cluster
+from hashell.client.factory import connect
 from hashell.client.transition_progress import Deadline, follow_transition
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
@@ -28,16 +28,13 @@ async def wait_for_commit(source: Source, before: _Element, tell: Callable[[str]
 
     `tell` receives progress messages.
     """
-    cluster = await open_cluster(source)
-    try:
+    async with connect(source) as cluster:
         if not cluster.live:
             return []
         deadline = Deadline(_SECONDS)
         is_idle = await follow_transition(cluster, deadline, on_operations=tell)
         late = [] if is_idle else [f"the cluster is still busy after {deadline.seconds:.0f} s"]
         return late + await asyncio.to_thread(new_problems, before, await cluster.newest())
-    finally:
-        await cluster.close()
 
 
 def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> list[str]:

@@ -270,7 +270,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> _Element | None:
 
     The check gives up after three seconds, so that a hung daemon cannot block the stop. Otherwise it returns the CIB.
     """
-    from hashell.client.factory import open_cluster
+    from hashell.client.factory import connect
     from hashell.client.storage_errors import describe_storage_problems
     from hashell.operations.risks import find_blocked_shutdown, find_shutdown_locks, find_start_alone_resets
     from hashell.status.membership.diagnostics import translate_errors
@@ -279,8 +279,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> _Element | None:
 
     async def warn() -> _Element:
         async with asyncio.timeout(3.0):
-            cluster = await open_cluster(session.connection.place())
-            try:
+            async with connect(session.connection.place()) as cluster:
                 reports = await cluster.storage_reports()
                 session.tell(*describe_storage_problems(each for each in reports if each.has_write_problem))
                 cib = await cluster.cib()
@@ -290,8 +289,6 @@ def _warn_before_stop(session: Session, names: list[str]) -> _Element | None:
                     warn_of_stop_outage(session, cib, await read_ring(cluster.source.settings), names)
                 session.tell(*find_shutdown_locks(cib, names))
                 return cib
-            finally:
-                await cluster.close()
 
     with contextlib.suppress(HashellError, TimeoutError), translate_errors():
         return session.run(warn())

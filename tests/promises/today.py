@@ -21,10 +21,11 @@ from hashell import api
 from hashell.cli import main
 from hashell.client.sources import FileSource
 from hashell.exporter import health_collector
-from hashell.exporter.cluster_metrics import corosync_families
+from hashell.exporter.cluster_metrics import corosync_families, replica_families
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import build_parser as exporter
 from hashell.model.cib.feature_set import effective_feature_set
+from hashell.model.replica_state import Finding, Replica, State
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
 from hashell.shell.command_definitions.root import root_level
@@ -107,6 +108,7 @@ def metrics() -> set[str]:
         families = [
             *registry.collect(),
             *corosync_families(RING),
+            *replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0))]),
             *build_storage_families(),
             *health_collector.build_families(),
         ]

@@ -11,7 +11,7 @@ from tests.simulation.fence_setups import FAVOURITE, Devices
 from tests.simulation.node import Node
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import COMBINED, EVENTS
-from tests.simulation.sites import GUEST, REPLICATED
+from tests.simulation.sites import GUEST, REDIS, REPLICATED
 from tests.simulation.waivers import Check
 
 _MAINTENANCE = "configuration//nvpair[starts-with(@name, 'maintenance') or @name='is-managed']"
@@ -47,6 +47,8 @@ class CombinedFaults(RandomFaults):
         )
         if REPLICATED in resources:
             self._kinds += ((3, self.broken_replication), (1, self.enabled_unit))
+        if cluster.settings.replication == REDIS:
+            self._kinds += ((3, self.paused_replica),)
         if cluster.settings.libvirt:
             self._kinds += ((2, self.stalled_migration),)
 
@@ -65,6 +67,7 @@ class CombinedFaults(RandomFaults):
         super()._end_passing_faults()
         for node in self._cluster.nodes.values():
             node.machine.replica.is_link_broken = node.machine.hypervisor.is_stalled = False
+            node.machine.replica.is_paused = False
 
     def _repair_device(self) -> None:
         self._devices.failing = self._devices.hanging = 0.0
@@ -242,6 +245,14 @@ class CombinedFaults(RandomFaults):
         if node := self._some_node():
             self._note(f"the replication link of {node.name} fails")
             node.machine.replica.is_link_broken = True
+
+    @step("node", site=COMBINED, replication=REDIS)
+    def paused_replica(self) -> None:
+        """Keep a standby from applying writes, until its next stop or promotion."""
+        replicas = (node.machine.replica for node in self._cluster.nodes.values())
+        if node := self._pick.node("node", [each.node for each in replicas if each.is_running and not each.primary]):
+            self._note(f"the replica on {node.name} is paused")
+            node.machine.replica.is_paused = True
 
     @step(site=COMBINED, libvirt=True)
     def stalled_migration(self) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from random import Random
 from typing import ClassVar
 
@@ -42,11 +43,12 @@ from tests.simulation.script import (
     EVENTS,
     FENCE_DELAYS,
     FENCING_SETUPS,
+    PAIRED_REPLICATIONS,
     REPLICATIONS,
     Settings,
     Step,
 )
-from tests.simulation.sites import GUEST, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
+from tests.simulation.sites import GUEST, REDIS, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
 from tests.simulation.waivers import Check
 from tests.simulation.watchdogs import Watchdog
 from tests.support.combinations import (
@@ -59,6 +61,9 @@ from tests.support.combinations import (
 )
 
 FIRST_COMBINED_SEED = 1_000_000
+#: Lower seeds draw no asynchronous replicas.
+FIRST_REDIS_SEED = 14_900_000
+_REDIS_SHARE = 0.35
 #: What only the rounds on real daemons draw, because the simulation has no model of it.
 EXCLUDED_OPTIONS = {
     "meta.monitor-on-event": "the simulated resources have no processes, units or interfaces to watch",
@@ -100,7 +105,7 @@ def choose_combination(seed: int) -> Settings:
         policy = "stop"
     # Two primaries would leave the agents' records in a state that only an administrator can resolve.
     has_one_primary = "database" in workload and not (tuned == REPLICATED and "meta.requires" in options)
-    return Settings(
+    settings = Settings(
         nodes=nodes,
         voters=voters,
         remote=remote,
@@ -113,7 +118,7 @@ def choose_combination(seed: int) -> Settings:
         boot_jitter=seed,
         jitter=seed,
         workload=workload,
-        replication=dice.choice(("", *REPLICATIONS * 2)) * has_one_primary,
+        replication=dice.choice(("", *PAIRED_REPLICATIONS * 2)) * has_one_primary,
         libvirt="guest" in workload,
         slow_agents=dice.random() < 0.25,
         slow_boots=dice.random() < 0.4,
@@ -123,6 +128,8 @@ def choose_combination(seed: int) -> Settings:
         tuned=tuned * is_tuned,
         options=tuple(options.items()),
     )
+    may_be_redis = seed >= FIRST_REDIS_SEED and has_one_primary and "meta.track-replicas" not in options
+    return replace(settings, replication=REDIS) if may_be_redis and dice.random() < _REDIS_SHARE else settings
 
 
 def label_settings(settings: Settings) -> Iterator[str]:

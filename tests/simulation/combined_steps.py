@@ -10,7 +10,7 @@ from tests.simulation.choices import Choices
 from tests.simulation.cluster_scenario import PAUSES
 from tests.simulation.expectations import list_outages
 from tests.simulation.script import Step
-from tests.simulation.sites import GUEST, REPLICATED, TICKETED
+from tests.simulation.sites import GUEST, REDIS, REPLICATED, TICKETED
 from tests.simulation.waivers import Check
 from tests.support.combinations import leave_some_out
 
@@ -41,6 +41,8 @@ _CAUSES = {
     "shutdown": (("restart_node", "orderly_stop"), ""),
     "missed_write": (("ban", "standby", *("dead_host", "orderly_stop") * 2, *("broken_replication",) * 3), REPLICATED),
 }
+#: Seconds from a standby's fault to the end of its primary: before, while and after the cluster notices the fault.
+_AROUND_THE_VERDICT = (0.0, 0.3, 1.0, 3.0, 6.0, 9.0, 17.0, 25.0, 25.0)
 _RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent")
 #: What an administrator does about a service that is down.
 _REACTIONS = ("follow_advice", "follow_advice", "load_export", "load_export", "revert", "undo", "repaired_host")
@@ -63,6 +65,8 @@ class StepGenerator:
         self._spares = dice.random() >= _UNRESTRAINED
         if self._cluster.settings.fencing == "watchdog" and dice.random() < 0.2:
             self._draw_stop_in_maintenance()
+        elif self._cluster.settings.replication == REDIS and dice.random() < 0.5:
+            self._draw_lying_standby()
         elif dice.random() < 0.25:
             self._draw_operations()
         elif REPLICATED in self._site.cloned and self._cluster.settings.fencing == "controller" and dice.random() < 0.4:
@@ -145,6 +149,19 @@ class StepGenerator:
         self._draw_step(
             self._dice.choice((*_LOSSES, "ban", "dead_resource", *("dead_host", "orderly_stop") * 4)), PAUSES
         )
+
+    def _draw_lying_standby(self) -> None:
+        """Cut or pause the replication, and then switch the primary over or lose it. Some cuts follow the order."""
+        dice, self._spares = self._dice, False
+        primaries = [node.name for node in self._cluster.nodes.values() if node.machine.replica.primary]
+        fault = dice.choice(("broken_replication", "broken_replication", "paused_replica"))
+        end = dice.choice((*_MOVES, "orderly_stop") if dice.random() < 0.6 else (*_LOSSES, "dead_resource"))
+        steps = [(fault, _AROUND_THE_VERDICT), (end, (20.0, 40.0))]
+        if dice.random() < 0.2:
+            steps = [(end, _MOMENTS), (fault, (20.0, 40.0))]
+        for name, pauses in steps:
+            self._choices.focus = [*primaries, "database", REPLICATED]  # A cut of the primary's link hits all standbys.
+            self._draw_step(name, pauses)
 
     def _draw_unfenceable_standby(self) -> None:
         """Let a standby die with its only fence device and miss a write. It returns after the primary has gone."""

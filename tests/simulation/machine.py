@@ -20,7 +20,8 @@ from tests.simulation.programs import VirtualLoop
 from tests.simulation.replicas.drbd import DrbdReplica
 from tests.simulation.replicas.pgsql import PgsqlReplica
 from tests.simulation.replicas.plain import Replica
-from tests.simulation.sites import GUEST, REPLICATED, list_related
+from tests.simulation.replicas.redis import RedisReplica
+from tests.simulation.sites import GUEST, REDIS, REPLICATED, list_related
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 _ADDRESS = "IPaddr2"
-_REPLICAS = {"": Replica, "pgsql": PgsqlReplica, "drbd": DrbdReplica}
+_REPLICAS = {"": Replica, "pgsql": PgsqlReplica, "drbd": DrbdReplica, REDIS: RedisReplica}
 _POLL_SECONDS = 0.5
 Done = Callable[[OperationResult], None]
 

@@ -14,6 +14,7 @@ from hashell.client.tickets import VERBS as TICKET_VERBS
 from hashell.operations.actions import DECLARATIONS
 from tests.simulation.sites import (
     JOB,
+    REDIS,
     REMOTE,
     SITES,
     TICKET,
@@ -34,7 +35,8 @@ FENCING_SETUPS = (
     *("one_device", "two_levels", "two_supplies", "fabric", "watchdog"),
     *("controller", "hypervisor", "isolating", "crosslink"),
 )
-REPLICATIONS = ("pgsql", "drbd")
+PAIRED_REPLICATIONS = ("pgsql", "drbd")
+REPLICATIONS = (*PAIRED_REPLICATIONS, REDIS)
 EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore", "cibadmin")
 FENCE_DELAYS = ("base", "random", "favourite")
 DEVICE_FLAWS = (
@@ -87,7 +89,7 @@ class Settings:
     def build_site(self) -> Site:
         if self.is_combined:
             site = combine_workloads(self.workload)
-            site = use_replication(site, self.replication) if self.replication else site
+            site = use_replication(site, self.replication) if self.replication in PAIRED_REPLICATIONS else site
             site = use_libvirt(site) if self.libvirt else site
             return tune_resource(site, self.tuned, dict(self.options))
         return add_guest(SITES[self.site]) if self.guest else SITES[self.site]

@@ -14,6 +14,7 @@ GUEST = "vm"  #: the resource that migrates live
 REMOTE, JOB = "far", "job"  #: the remote node, and the resource that prefers it
 PAIRED_NODES = ("n1", "n2")  #: where the replicas of pgsql and DRBD are
 DRBD_RESOURCE = "r0"
+REDIS = "redis"  #: the asynchronous replication, which has a replica on every node
 TICKET, TICKETED = "site-a", "ticketed"  #: the ticket, and the resource that needs it
 
 

@@ -110,5 +110,5 @@ class Coverage(Counter[str]):
             figures = f"{self.compute_share(check):6.1%} of the rounds (goal {goal:.0%}), to {share:.0%} of the {unit}"
             lines.append(f"  {figures}: {check}")
         if self["promotions"]:
-            lines.append(f"Checked for pgsql and DRBD: {self['promotions']} promotions, {self['writes']} writes.")
+            lines.append(f"Checked for the databases: {self['promotions']} promotions, {self['writes']} writes.")
         return "\n".join(lines)

@@ -13,6 +13,8 @@ from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.state_machine import Executor
 from hashell.stack.wire.stonithd import messages
 from tests.simulation.daemons.process import Connection, Process, connect
+from tests.simulation.daemons.replica_watch import WatchedAgents
+from tests.simulation.sites import REDIS, REPLICATED
 
 _METADATA = """<resource-agent name="Dummy" version="1.1"><version>1.1</version><parameters/><actions>
 <action name="start" timeout="20s"/><action name="stop" timeout="20s"/><action name="monitor" timeout="20s"/>
@@ -30,6 +32,7 @@ class ExecutorProcess(Process):
         self.core = Executor(self.now())
         self.runs: dict[int, str] = {}  #: the resource that each run is about
         self._fencing = FenceResources(self)
+        self._watched = WatchedAgents(self) if self.world.settings.replication == REDIS else None
         self.actions |= {RunAgent: self._run, KillRun: self._kill}
         self.actions[FetchMetadata] = lambda asked: self.world.at(
             self.world.latency(), lambda: self.take(lambda: self.perform(self.core.metadata(asked.agent, _METADATA)))
@@ -48,11 +51,15 @@ class ExecutorProcess(Process):
             self.world.violated(f"two agents deal with {asked.job.resource} on {self.node.name}")
         self.runs[asked.run] = asked.job.resource
         run = self._fencing.run if asked.job.agent.klass == "stonith" else self.node.machine.run
+        if self._watched and asked.job.resource == REPLICATED:
+            run = self._watched.run
         run(asked.job, partial(self._ended, asked.run))
 
     def _kill(self, asked: KillRun) -> None:
         """Kill the agent, which exits after a short delay."""
         self.node.machine.interrupt(self.runs.get(asked.run, ""))
+        if self._watched and self.runs.get(asked.run) == REPLICATED:
+            self._watched.kill()
         self.world.at(self.world.latency(), partial(self._ended, asked.run, _CANCELLED))
 
     def _ended(self, run: int, result: OperationResult) -> None:

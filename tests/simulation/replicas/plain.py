@@ -34,6 +34,7 @@ class Replica:
         self.is_writable = False  #: its promotion has taken effect
         self.has_caught_up = False  #: with a primary, since it started
         self.is_link_broken = False  #: the network that it replicates over, but not the cluster's
+        self.is_paused = False  #: it applies nothing; only an asynchronous standby can be
         self.is_self_promoted = False  #: it has started as a primary with its host, and has no clients yet
         self._is_awaited = False  # a primary waits for it, until the timeout
         self._is_leaving = False  # it is disconnecting from the primary in an orderly way
@@ -86,6 +87,9 @@ class Replica:
                 peer._left_by = None
         peers = [peer for peer in self._list_followers() if peer._is_awaited or peer.has_caught_up]
         return peers if all(map(self.reaches, peers)) else None
+
+    def send(self, write: int) -> None:
+        """Pass on a write that has been acknowledged. Synchronous replicas have it already."""
 
     @property
     def _recording_time(self) -> float:
@@ -142,6 +146,18 @@ class Replica:
 
     # -- what the checks need to know ------------------------------------------------------------------------
 
+    def find_missing(self, writes: int) -> int:
+        """Return those of some writes for whose lack the cluster may refuse to promote this replica."""
+        return writes & ~self.data
+
+    def find_owed(self, writes: int) -> int:
+        """Return those of some writes for whose lack the cluster must refuse that."""
+        return writes & ~self.data
+
+    def is_cut_off(self, peers: list[Replica]) -> bool:
+        """Return whether this replica may be missing writes of these running peers."""
+        return not all(map(self.reaches, peers))
+
     @property
     def is_eligible(self) -> bool:
         """Whether the agent lets this replica become the primary without its peers."""
@@ -188,11 +204,15 @@ class Replica:
         if code == OcfCode.OK or not self.is_running:
             for peer in self.list_peers():
                 peer.replicate()
-            is_behind = not self.has_caught_up and any(peer.is_writable for peer in self.list_peers())
-            self._is_reported |= is_behind or not self.is_running
-            score = "10" if self.primary or self.is_self_promoted else "-1" if is_behind else "5"
+            self._is_reported |= self._is_behind or not self.is_running
+            score = "10" if self.primary or self.is_self_promoted else "-1" if self._is_behind else "5"
             self._world.update_attribute(self.node, self.node, SCORE, score if self.is_running else None)
         return self._add_role(action, code)
+
+    @property
+    def _is_behind(self) -> bool:
+        """Whether the agent finds that this replica cannot follow a running primary."""
+        return not self.has_caught_up and any(peer.is_writable for peer in self.list_peers())
 
     def _add_role(self, action: str, code: int) -> int:
         if code != OcfCode.OK or action in ("start", "stop", "notify"):

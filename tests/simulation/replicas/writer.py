@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from tests.simulation.replicas.plain import Replica
-from tests.simulation.sites import REPLICATED
+from tests.simulation.sites import REDIS, REPLICATED
 from tests.simulation.waivers import Check
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class Writer:
         for replica in replicas:
             name, peers = replica.node.name, [peer for peer in replica.list_peers() if peer.is_running]
             is_waived = waivers.covers(Check.KEEPS_RUNNING, name, REPLICATED) or waivers.covers(Check.NOT_FENCED, name)
-            if peers and (is_waived or not all(map(replica.reaches, peers))):
+            if peers and (is_waived or replica.is_cut_off(peers)):
                 self.doubted.add(name)
 
     def calm(self) -> None:
@@ -62,6 +62,7 @@ class Writer:
         world, write = self._world, 1 << self._count
         for replica in (primary, *copies):
             replica.data |= write
+        primary.send(write)
         if len(copies) != self._copies:
             world.note(f"{primary.node.name} acknowledges writes with {[each.node.name for each in copies]}")
         if len(copies) < self._copies:
@@ -72,7 +73,7 @@ class Writer:
         world.judge.coverage["writes"] += 1
 
     def is_current(self, replica: Replica) -> bool:
-        return not self._acknowledged & ~replica.data
+        return not replica.find_missing(self._acknowledged)
 
     def has_all(self, replica: Replica) -> bool:
         """Return whether a replica has every write that was begun. No survivor can know which were acknowledged."""
@@ -80,10 +81,10 @@ class Writer:
 
     def check_promotion(self, replica: Replica) -> None:
         """Raise Violation if a replica that becomes the primary lacks an acknowledged write."""
-        judge, lost = self._world.judge, (self._acknowledged & ~replica.data).bit_count()
+        judge, lost = self._world.judge, replica.find_owed(self._acknowledged).bit_count()
         self._acknowledged &= replica.data
         settings, is_forced = self._world.settings, replica.node.name in self.forced
-        is_untracked = not settings.replication and "meta.track-replicas" in dict(settings.options)
+        is_untracked = settings.replication in ("", REDIS) and "meta.track-replicas" in dict(settings.options)
         if REPLICATED in judge.unprotected or is_untracked or is_forced:  # The first may have had two primaries.
             return
         judge.coverage["promotions"] += 1

@@ -43,7 +43,7 @@ def query_mariadb(params: Mapping[str, str], node: str) -> Generator[Command, st
     is_writable = row["read_only"] in ("0", "OFF")
     # The agent enables wait_no_slave from a promotion until the demotion.
     is_primary = not (is_receiving or is_applying) and (is_writable or row["rpl_semi_sync_master_wait_no_slave"] == "1")
-    state, cause = State.CURRENT, ""
+    state, cause, activity = State.CURRENT, "", row.get("Slave_SQL_Running_State", "")
     if is_primary and not is_writable:
         state, cause = State.BLOCKED, "read_only is on"
     elif is_primary and row["waiting"] != "0":
@@ -54,14 +54,13 @@ def query_mariadb(params: Mapping[str, str], node: str) -> Generator[Command, st
         state, cause = State.PAUSED, f"its SQL thread is stopped{_format_error(row['Last_SQL_Errno'])}"
     elif not is_primary and not is_receiving:
         state, cause = State.DISCONNECTED, f"its I/O thread is not connected{_format_error(row['Last_IO_Errno'])}"
-    applied = kept = _merge_gtids(row["gtid_binlog_pos"], row["gtid_slave_pos"])
+    elif activity.startswith("Waiting for") and activity.endswith("lock"):  # as during a backup
+        state, cause = State.PAUSED, "its SQL thread waits for a lock"
+    kept = _merge_gtids(row["gtid_binlog_pos"], row["gtid_slave_pos"])
     # A promotion discards the relay log. The post-demote notification first waits until the SQL thread has read it.
     is_notified = is_true(params.get("CRM_meta_notify", "true"))
     if is_notified and is_applying and row["SQL_Delay"] == row["slave_parallel_threads"] == "0":
         kept = _merge_gtids(row["gtid_binlog_pos"], row["gtid_slave_pos"], row["Gtid_IO_Pos"])
-    # One long transaction does not advance the GTID either, so only a wait for a lock counts as a stall.
-    activity = row.get("Slave_SQL_Running_State", "")
-    is_busy = kept != applied and not (activity.startswith("Waiting for") and activity.endswith("lock"))
     defects = [f"{name} is {row[name]}, so {harm}" for name, (good, harm) in _REQUIRED.items() if row[name] not in good]
     defects += [f"{name} is '{row[name]}', so a replica lacks some writes" for name in _FILTERS if row[name]]
     if is_writable and not is_primary:
@@ -71,7 +70,6 @@ def query_mariadb(params: Mapping[str, str], node: str) -> Generator[Command, st
         cause,
         is_primary,
         position=sum(kept.values()),
-        applied=None if is_primary or is_busy else sum(applied.values()),
         history=",".join(sorted(kept)),  # a sum over other domains could hide missing transactions
         defects=tuple(defects),
         minimums={"rpl_semi_sync_master_timeout": int(row["rpl_semi_sync_master_timeout"])},

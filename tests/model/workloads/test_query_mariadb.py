@@ -31,8 +31,8 @@ def test_relay_log_counts_only_if_the_agent_would_wait_for_it() -> None:
 
 
 def test_only_a_wait_for_a_lock_is_a_stall() -> None:
-    assert ask(STATUS | {"Slave_SQL_Running_State": "copy to tmp table"}).applied is None
-    assert ask(STATUS | {"Slave_SQL_Running_State": "Waiting for backup lock"}).applied == 11
+    assert ask(STATUS | {"Slave_SQL_Running_State": "copy to tmp table"}).state is State.CURRENT
+    assert ask(STATUS | {"Slave_SQL_Running_State": "Waiting for backup lock"}).state is State.PAUSED
 
 
 @pytest.mark.parametrize(("thread", "state"), [("SQL", State.PAUSED), ("IO", State.DISCONNECTED)])

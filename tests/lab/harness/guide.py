@@ -29,7 +29,6 @@ _LOOKS = (
     "hashell why ",
     "ls ",
     "mariadb -e 'SHOW ",
-    "REDISCLI_AUTH=secret redis-cli info ",
 )
 #: What a program asks at the terminal of a lab host is answered by that one's askpass; pip's mirror is a folder there.
 _TERMINAL = ("SSH_ASKPASS=/root/askpass", "SSH_ASKPASS_REQUIRE=force", "PIP_NO_INDEX=1", "PIP_FIND_LINKS=/root/wheels")

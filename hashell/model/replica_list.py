@@ -148,6 +148,7 @@ class ListPlan(NamedTuple):
     stored_former: str = ""  #: the list from before a gap, in the scheduler's input
     wanted_former: str = ""  #: that list from the start of the transition
     has_upkeep: bool = False  #: the scheduler's input has the element `UPKEEP_TAG`
+    asking: tuple[str, ...] = ()  #: the nodes whose executor asks its server
     may_change: bool = True  #: false without quorum
 
     def add_to(self, graph: etree._Element) -> None:

@@ -5,7 +5,7 @@ See docs/internals/replicas.md.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator, Iterable, Mapping
 from enum import StrEnum
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
@@ -20,8 +20,8 @@ REQUEST_ATTRIBUTE = "#ask-replicas"
 #: An attribute per primitive in the CIB, with a primary's verdict on its standbys. Every node that asks has one.
 VERDICT_PREFIX = "#standbys-"
 NO_VERDICT = "none"
-#: Begins the exit reason of a demotion after which some standbys lack writes. Their nodes follow.
-LACKING_PREFIX = "The last writes are missing on "
+#: Begins the verdict and exit reason after a demotion, which condemns all asking nodes but those that follow.
+FINAL_PREFIX = "The last writes are on "
 
 
 class State(StrEnum):
@@ -115,7 +115,9 @@ def format_verdict(verdict: Mapping[str, bool]) -> str:
     return " ".join(f"{'+' if verdict[node] else '-'}{node}" for node in sorted(verdict)) or NO_VERDICT
 
 
-def parse_verdict(value: str) -> dict[str, bool]:
+def parse_verdict(value: str, asking: Iterable[str] = ()) -> dict[str, bool]:
+    if value.startswith(FINAL_PREFIX):
+        return {node: False for node in asking if node not in value.removeprefix(FINAL_PREFIX).split()}
     return {word[1:]: word[0] == "+" for word in value.split() if word[0] in "+-"}
 
 

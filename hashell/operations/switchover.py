@@ -14,12 +14,12 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.replica_list import SET_PATH, TRACK_REPLICAS, find_current_nodes
-from hashell.model.replica_state import State, list_asking_nodes
+from hashell.model.replica_state import State, describe_gap, list_asking_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.operations.harm import Harm, Risk
 from hashell.stack.wire.attrd.client import AttrdClient
-from hashell.stack.wire.attrd.replica_reports import find_gaps, read_reports
+from hashell.stack.wire.attrd.replica_reports import await_answers, read_reports
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.resulting_cib import cib_after_transition
@@ -101,11 +101,13 @@ async def _explain_refusal(cluster: Cluster, name: str, primary: str, successors
             if report is not None and report.answer.state is State.UNKNOWN:
                 break
             await asyncio.sleep(_LOOK_SECONDS)
-        gaps = await find_gaps(client, name, primary, successors)
+        goal = (await await_answers(client, name, [primary]))[primary]
+        if goal.state is State.UNKNOWN:
+            return f"the server on {primary} does not answer, so its standbys cannot be compared with it"
+        answers = await await_answers(client, name, successors, goal)
     finally:
         await client.close()
-    if gaps is None:
-        return f"the server on {primary} does not answer, so its standbys cannot be compared with it"
+    gaps = {node: gap for node, answer in answers.items() if (gap := describe_gap(goal, answer))}
     gaps = {node: "it is not in the list of current replicas" for node in successors if node not in listed} | gaps
     causes = (f"{node} is not current, because {cause}" for node, cause in sorted(gaps.items()))
     return "; ".join(causes) if len(gaps) == len(successors) else ""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model.workloads import PROFILES
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
-from hashell.stack.lrmd.replica_review import ReplicaReview
 from hashell.stack.pengine.graph.replica_plans import _Replicas
 from tests.simulation.cluster import Violation
 from tests.simulation.sites import REPLICATED
@@ -55,8 +55,7 @@ def test_a_switchover_does_not_promote_a_standby_that_lacks_writes(start, fault,
 
 def test_without_the_check_of_the_demotion_that_switchover_loses_writes(start, monkeypatch):
     run = start()
-    monkeypatch.setattr(ReplicaKeeper, "remove_lacking", lambda *_: False)
-    monkeypatch.setattr(ReplicaReview, "list_exposed", lambda _: [])
+    monkeypatch.setitem(PROFILES, "redis", PROFILES["redis"]._replace(demotes_in_place=False))
     with pytest.raises(Violation, match="acknowledged writes"):
         switch_over_after(run, FAULTS[0])
 
@@ -74,6 +73,7 @@ def test_a_standby_that_has_missed_writes_for_15_seconds_is_promoted_only_by_for
 def test_without_the_verdict_that_standby_loses_writes(start, monkeypatch, fault):
     run = start()
     monkeypatch.setattr(_Replicas, "_read_verdicts", lambda *_: [])
+    monkeypatch.setattr(ReplicaKeeper, "apply_verdicts", lambda *_: False)
     with pytest.raises(Violation, match="acknowledged writes"):
         crash_after(run, fault)
 
@@ -134,11 +134,6 @@ def begin_switchover_after_a_cut(run):
     assert run.cluster.net.run_until(lambda: not run.cluster.nodes[1].machine.replica.primary, 20.0)
 
 
-def known_fault(reason):
-    return pytest.mark.xfail(raises=Violation, strict=True, reason=reason)
-
-
-@known_fault("a comparison that fails lets the promotion go ahead")
 @pytest.mark.parametrize("fault", ["killed_daemon", "frozen_daemon seconds=6"])
 def test_a_switchover_loses_nothing_if_the_attribute_manager_fails_during_the_comparison(start, fault):
     run = start()
@@ -146,7 +141,6 @@ def test_a_switchover_loses_nothing_if_the_attribute_manager_fails_during_the_co
     run.perform(f"fault {fault} node=n1 daemon=attrd wait=40")
 
 
-@known_fault("a standby without a report is not compared")
 def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribute_manager(start):
     run = start()
     run.cluster.slow = 0.0
@@ -154,7 +148,6 @@ def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribu
     run.perform("operation standby subject=n1 wait=40")
 
 
-@known_fault("a new primary compares nothing until it has judged its standbys")
 def test_a_switchover_loses_nothing_just_after_a_promotion(start):
     run = start()
     run.cluster.slow = 0.0
@@ -163,7 +156,6 @@ def test_a_switchover_loses_nothing_just_after_a_promotion(start):
     run.perform("fault broken_replication node=n2 wait=0", "operation standby subject=n2 wait=40")
 
 
-@known_fault("only the DC that ordered a demotion reads its exit reason")
 def test_a_switchover_loses_nothing_if_the_dc_is_lost_during_the_comparison(start):
     run = start("nodes=3")
     assert run.cluster.controllers([3])[0].ctx.is_dc
@@ -172,7 +164,6 @@ def test_a_switchover_loses_nothing_if_the_dc_is_lost_during_the_comparison(star
     run.perform("fault dead_host node=n3 wait=60")
 
 
-@known_fault("a verdict changes the list only when the running transition has ended")
 def test_a_standby_that_misses_writes_during_a_slow_action_is_not_promoted(start):
     run = start()
     for node in run.cluster.nodes.values():

@@ -13,7 +13,7 @@ from hashell.lightclass import dataclass
 from hashell.model.cib.version import FEATURE_SET
 from hashell.model.operation import Operation, TransitionKey
 from hashell.model.operation.digest import operation_digest
-from hashell.model.replica_state import LACKING_PREFIX
+from hashell.model.replica_state import FINAL_PREFIX
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.scalars import integer_of
 
@@ -125,7 +125,7 @@ def _result_attributes(op: Operation, node: str) -> dict[str, str]:
         "crm_feature_set": op.parameters.get("crm_feature_set", FEATURE_SET),
         "transition-key": transition_key,
         "transition-magic": f"{int(result.status)}:{int(result.rc)};{transition_key}",
-        "exit-reason": result.reason if op.failed or result.reason.startswith(LACKING_PREFIX) else "",
+        "exit-reason": result.reason if op.failed or result.reason.startswith(FINAL_PREFIX) else "",
         "on_node": node,
         "call-id": str(op.call_id),
         "rc-code": str(int(result.rc)),

@@ -73,18 +73,16 @@ class ReplicaReview:
     def __init__(self, node: str) -> None:
         self.node = node
         self._tracks: dict[str, _Track] = {}
+        self.position = 0  #: in the latest answer as a primary
         #: For each standby, whether it is current. One that is missing keeps its place in the list, or lack of one.
         self.verdict: dict[str, bool] = {}
-
-    def list_followers(self) -> list[str]:
-        """Return the standbys that this node has seen as a primary, and has not condemned."""
-        return [node for node in self._tracks if node != self.node and self.verdict.get(node, True)]
 
     def judge(self, answer: Answer, reports: Mapping[str, Report], now: float) -> dict[str, Finding]:
         """Return the findings for this node's answer, which must be newer than the reports."""
         former, self.verdict = self.verdict, {}
         if not answer.is_primary:
             return {}
+        self.position = answer.position or 0
         standbys = {node: each for node, each in reports.items() if node != self.node and not each.answer.is_primary}
         runs = {self.node: ""} | {node: report.run for node, report in standbys.items()}
         kept = {node: track for node, track in self._tracks.items() if track.run == runs.get(node)}

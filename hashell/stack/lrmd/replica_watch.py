@@ -27,12 +27,13 @@ from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.lrmd.operation import MONITORS, is_running
 from hashell.stack.lrmd.replica_review import INTERVAL, ReplicaReview
 from hashell.stack.wire.attrd.client import AttrdClient
-from hashell.stack.wire.attrd.replica_reports import REQUEST_SECONDS, find_gaps, read_reports, request_answers
+from hashell.stack.wire.attrd.replica_reports import REQUEST_SECONDS, await_answers, read_reports, request_answers
 from hashell.stack.wire.ipc.client import IpcError
 
 log = logging.getLogger(__name__)
 
 _CHANGES = ("start", "stop", "promote", "demote")
+_PROMOTED_CODES = (OcfCode.PROMOTED, OcfCode.DEGRADED_PROMOTED)
 #: Seconds for which an instance outlasts its registration, which a refresh ends for a moment.
 _LINGER = 60.0
 
@@ -45,6 +46,8 @@ class _Instance:
     run: str = field(default_factory=lambda: os.urandom(4).hex())
     change: str = ""  #: the action that is under way
     is_running: bool = False  #: by its agent's last word
+    is_promoted: bool = False  #: likewise
+    final: str = ""  #: the verdict from a demotion until there is a new primary, in case the DC changes meanwhile
     due: float = 0.0
 
 
@@ -63,7 +66,7 @@ class ReplicaWatch:
         await self._attrd.close()
 
     async def run(self, job: AgentJob, run_agent: Callable[[AgentJob], Awaitable[OperationResult]]) -> OperationResult:
-        """Run an action. The result of a demotion names the standbys that lack the last writes."""
+        """Run an action. The result of a demotion can name the nodes that have the last writes."""
         profile = profile_of(job.agent)
         query = profile.query
         node = job.params.get("CRM_meta_on_node", "") if "CRM_meta_promoted_max" in job.params else ""
@@ -74,26 +77,35 @@ class ReplicaWatch:
             instance = self._instances[name] = _Instance(job, query, ReplicaReview(node))
             self._tasks.start(self._follow(name, instance))
         instance.job, instance.query = job, query
-        if job.action in MONITORS:
-            result = await run_agent(job)
-            instance.is_running = is_running(result) and (result.rc != OcfCode.OK or profile.runs_standbys)
-            return result
-        is_exposed = job.action == "demote" and instance.is_running and profile.demotes_in_place
-        standbys = instance.review.list_followers() if is_exposed else []
-        instance.change, instance.due = job.action, 0.0
-        instance.run, instance.review = os.urandom(4).hex(), ReplicaReview(node)
+        was_promoted, former = instance.is_promoted, instance.review
+        if job.action in _CHANGES:
+            instance.change, instance.final, instance.due = job.action, "", 0.0
+            instance.run, instance.review = os.urandom(4).hex(), ReplicaReview(node)
         try:
             result = await run_agent(job)
         finally:
-            instance.change, instance.due = "", 0.0
-        has_server = job.action == "promote" or (job.action != "stop" and profile.runs_standbys)
-        instance.is_running = has_server and is_running(result)
-        if standbys and instance.is_running:
-            with contextlib.suppress(IpcError, TimeoutError):
-                if (gaps := await find_gaps(self._attrd, name, node, standbys)) is not None:
-                    return replace(result, reason=replica_state.LACKING_PREFIX + " ".join(gaps)) if gaps else result
-            log.warning("cannot compare the standbys of %s with its demoted server, which gives no answer", name)
+            instance.change, instance.due = "", 0.0 if instance.change else instance.due
+        is_up = job.action != "stop" and is_running(result)
+        instance.is_promoted = is_up and (job.action == "promote" or result.rc in _PROMOTED_CODES)
+        instance.is_running = instance.is_promoted or (is_up and profile.runs_standbys)
+        if job.action == "demote" and was_promoted and is_up and profile.demotes_in_place:
+            instance.final = await self._compare_standbys(name, instance, former)
+            instance.due = 0.0
+            return replace(result, reason=instance.final)
         return result
+
+    async def _compare_standbys(self, name: str, instance: _Instance, former: ReplicaReview) -> str:
+        """Return the final verdict of a demoted server, or "" if that has crashed, and its last writes are unknown."""
+        goal, holders = await ask_server(instance.query, instance.job, former.node, self._secrets), [former.node]
+        if goal.position is None or goal.position < former.position:
+            log.warning("cannot compare the standbys of %s with its demoted server, which has failed", name)
+            return ""
+        with contextlib.suppress(IpcError, TimeoutError):
+            reports = await read_reports(self._attrd, name)
+            standbys = [node for node in reports if node != former.node and former.verdict.get(node, True)]
+            answers = await await_answers(self._attrd, name, standbys, goal)
+            holders += (node for node, answer in answers.items() if not replica_state.describe_gap(goal, answer))
+        return replica_state.FINAL_PREFIX + " ".join(holders)
 
     async def _follow(self, name: str, instance: _Instance) -> None:
         requests: tuple[str, ...] = ()
@@ -130,7 +142,10 @@ class ReplicaWatch:
                 log.warning("the replica of %s on %s is not current: %s", name, standby, findings[standby].cause)
         value = answer and json.dumps(to_json(Report(answer, run, requests, findings)), separators=(",", ":"))
         await self._publish(replica_state.REPORT_PREFIX + name, value, is_private=True)
-        await self._publish(replica_state.VERDICT_PREFIX + name, replica_state.format_verdict(review.verdict))
+        if any(report.answer.is_primary for other, report in reports.items() if other != node):
+            instance.final = ""
+        verdict = instance.final or replica_state.format_verdict(review.verdict)
+        await self._publish(replica_state.VERDICT_PREFIX + name, verdict)
         if node in reports and reports[node].run != run and reports[node].answer.state is State.CURRENT:
             await request_answers(self._attrd)  # the primary must not vouch for the next run
 

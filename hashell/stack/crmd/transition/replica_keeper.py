@@ -25,7 +25,7 @@ from hashell.model.replica_list import (
     build_section,
     format_nodes,
 )
-from hashell.model.replica_state import LACKING_PREFIX, VERDICT_PREFIX, parse_verdict
+from hashell.model.replica_state import FINAL_PREFIX, VERDICT_PREFIX, parse_verdict
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
@@ -138,11 +138,11 @@ class ReplicaKeeper:
                 self._update(plan.resource, format_nodes(remaining, first), graph)
 
     def remove_lacking(self, action: Action, reason: str, graph: Transition) -> bool:
-        """Remove the standbys that a demotion's exit reason names, and return whether there were any."""
+        """Remove the standbys that a demotion's exit reason condemns, and return whether there were any."""
         plan = _find_plan(graph, action.resource_id)
-        if plan is None or action.task != "demote" or not reason.startswith(LACKING_PREFIX):
+        if plan is None or action.task != "demote" or not reason.startswith(FINAL_PREFIX):
             return False
-        return self._remove(plan, action.node, reason.removeprefix(LACKING_PREFIX).split())
+        return self._remove(plan, action.node, parse_verdict(reason, plan.asking))
 
     def apply_verdicts(self, diff: etree._Element, graph: Transition) -> bool:
         """Remove the standbys that a verdict in a CIB change condemns, and return whether another may return.
@@ -153,7 +153,7 @@ class ReplicaKeeper:
         for node_id, name, value in list_written_attributes(diff):
             plan = _find_plan(graph, name.removeprefix(VERDICT_PREFIX)) if name.startswith(VERDICT_PREFIX) else None
             if plan is not None and (primary := self._ctx.identity("", node_id)):
-                verdict, listed = parse_verdict(value), (self._values.get(plan.resource) or "").split()
+                verdict, listed = parse_verdict(value, plan.asking), (self._values.get(plan.resource) or "").split()
                 self._remove(plan, primary.name, [node for node in verdict if not verdict[node]])
                 may_return |= any(verdict[node] and node not in listed for node in verdict)
         return may_return

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
-from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes, read_former_list
-from hashell.model.replica_state import VERDICT_PREFIX, parse_verdict
+from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes, read_former_list, split_nodes
+from hashell.model.replica_state import FINAL_PREFIX, VERDICT_PREFIX, parse_verdict
 from hashell.model.workloads.holds import is_probed
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
@@ -94,6 +94,9 @@ class _Replicas:
         self._instances = {node: each for each in clone.children for node in location_nodes(each, ACTIVE)}
         self._profiles = list_profiles(clone)
         self._has_election = any(each.elects_primary for each in self._profiles)
+        names = zip(list_primitives(clone), self._profiles)
+        self._attributes = [VERDICT_PREFIX + name for name, profile in names if profile.query]
+        self._asking = tuple(node.name for node in ws.nodes if any(map(node.attrs.get, self._attributes)))
         self._primary = find_primary(ws, clone)
         self._is_primary_staying = self._primary is not None and not _has_action(self._primary, "demote", "stop")
 
@@ -107,6 +110,7 @@ class _Replicas:
         plan = plan._replace(starts_with_primary=has_holds(clone), stored_primary=recorded, wanted_primary=recorded)
         knows_latest = self._has_election or any(each.scores_standbys or each.records_status for each in self._profiles)
         plan = plan._replace(records_primary=not knows_latest, has_upkeep=has_upkeep(self._ws), may_change=may_change)
+        plan = plan._replace(asking=self._asking)
         former = read_former_list(self._ws.cib, self._name)
         plan = plan._replace(stored_former=former, wanted_former=self._choose_former(former) if may_change else former)
         if not may_change:
@@ -114,6 +118,8 @@ class _Replicas:
         plan = plan._replace(wanted=self._listed, wanted_primary="" if knows_latest else self._choose_record(recorded))
         plan = plan._replace(outdated_primaries=tuple(node.name for node in list_outdated_primaries(self._ws, clone)))
         if primary is None or (primary_node := find_healthy_node(primary)) is None:
+            if (remaining := self._list_confirmed()) != split_nodes(self._listed or ""):
+                return plan._replace(wanted=format_nodes(remaining), needs_review=True)
             if any(is_withheld(self._ws, clone, node) for node in location_nodes(clone, ASSIGNED)):
                 return plan._replace(needs_review=True)  # a probe with the expected result starts no transition
             if self._has_election and _list_actions(clone):
@@ -199,11 +205,17 @@ class _Replicas:
     def _read_verdicts(self, standby: Node) -> list[bool | None]:
         """Return whether a standby is current, or None if that is open, for each primitive that both nodes ask."""
         primary = find_healthy_node(self._primary) if self._primary is not None else None
-        names = (
-            VERDICT_PREFIX + name for name, each in zip(list_primitives(self._clone), self._profiles) if each.query
-        )
-        values = (primary.attrs.get(name) for name in names if primary is not None and name in standby.attrs)
+        values = (primary.attrs.get(name) for name in self._attributes if primary is not None and name in standby.attrs)
         return [parse_verdict(value).get(standby.name) for value in values if value]
+
+    def _list_confirmed(self) -> list[str]:
+        """Return the listed nodes that the final verdict of a demoted primary, if there is one, does not condemn."""
+        listed = split_nodes(self._listed or "")
+        for node in (each for each in self._instances if each.name in listed):
+            for value in (node.attrs.get(name) or "" for name in self._attributes):
+                if value.startswith(FINAL_PREFIX):
+                    return [name for name in listed if name not in parse_verdict(value, self._asking)]
+        return listed
 
     def _is_behind(self, instance: Resource, node: Node) -> bool:
         return promotion_score(instance, node)[0] < 0 and not any(each.records_status for each in self._profiles)

@@ -36,21 +36,7 @@ async def request_answers(client: AttrdClient) -> str:
     return token
 
 
-async def find_gaps(
-    client: AttrdClient, resource: str, primary: str, standbys: Collection[str]
-) -> dict[str, str] | None:
-    """Return the cause for each standby that does not get all that a primary has now, or None if that gives no answer.
-
-    The primary may already be demoted, if its server still runs.
-    """
-    goal = (await _await_answers(client, resource, [primary]))[primary]
-    if goal.state is State.UNKNOWN:
-        return None
-    answers = await _await_answers(client, resource, standbys, goal)
-    return {node: gap for node, answer in answers.items() if (gap := describe_gap(goal, answer))}
-
-
-async def _await_answers(
+async def await_answers(
     client: AttrdClient, resource: str, nodes: Collection[str], goal: Answer | None = None
 ) -> dict[str, Answer]:
     """Ask some nodes until each has given a new answer that reaches any `goal`, and return their last answers."""

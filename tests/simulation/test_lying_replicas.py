@@ -170,3 +170,13 @@ def test_a_standby_that_misses_writes_during_a_slow_action_is_not_promoted(start
         node.machine.takes["a", "stop"] = 19.0
     run.perform("operation apply subject=a wait=0")
     crash_after(run, FAULTS[0])
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"])
+def test_a_healthy_standby_takes_over_although_an_attribute_manager_restarts_after_the_demotion(start, node):
+    run = start()
+    run.cluster.slow = 0.0
+    run.perform("fault orderly_stop node=n1 wait=0")
+    assert run.cluster.net.run_until(lambda: not run.cluster.nodes[1].machine.replica.primary, 20.0)
+    run.perform(f"fault killed_daemon node={node} daemon=attrd wait=0")
+    assert run.wait_for_primary("n2", 60.0)

@@ -34,6 +34,7 @@ log = logging.getLogger(__name__)
 
 _CHANGES = ("start", "stop", "promote", "demote")
 _PROMOTED_CODES = (OcfCode.PROMOTED, OcfCode.DEGRADED_PROMOTED)
+_ATTEMPTS = 4  # of a comparison, between which the attribute manager can restart
 #: Seconds for which an instance outlasts its registration, which a refresh ends for a moment.
 _LINGER = 60.0
 
@@ -47,7 +48,8 @@ class _Instance:
     change: str = ""  #: the action that is under way
     is_running: bool = False  #: by its agent's last word
     is_promoted: bool = False  #: likewise
-    final: str = ""  #: the verdict from a demotion until there is a new primary, in case the DC changes meanwhile
+    #: The verdict from a demotion until there is a primary. A new DC needs it, and Pacemaker's aborts for any change.
+    final: str = ""
     due: float = 0.0
 
 
@@ -79,7 +81,9 @@ class ReplicaWatch:
         instance.job, instance.query = job, query
         was_promoted, former = instance.is_promoted, instance.review
         if job.action in _CHANGES:
-            instance.change, instance.final, instance.due = job.action, "", 0.0
+            instance.change, instance.due = job.action, 0.0
+            if was_promoted or job.action == "promote":
+                instance.final = replica_state.format_verdict(former.verdict) if was_promoted else ""
             instance.run, instance.review = os.urandom(4).hex(), ReplicaReview(node)
         try:
             result = await run_agent(job)
@@ -90,22 +94,27 @@ class ReplicaWatch:
         instance.is_running = instance.is_promoted or (is_up and profile.runs_standbys)
         if job.action == "demote" and was_promoted and is_up and profile.demotes_in_place:
             instance.final = await self._compare_standbys(name, instance, former)
-            instance.due = 0.0
+            with contextlib.suppress(IpcError, TimeoutError):
+                await self._publish(replica_state.VERDICT_PREFIX + name, instance.final or replica_state.NO_VERDICT)
             return replace(result, reason=instance.final)
         return result
 
     async def _compare_standbys(self, name: str, instance: _Instance, former: ReplicaReview) -> str:
-        """Return the final verdict of a demoted server, or "" if that has crashed, and its last writes are unknown."""
-        goal, holders = await ask_server(instance.query, instance.job, former.node, self._secrets), [former.node]
-        if goal.position is None or goal.position < former.position:
-            log.warning("cannot compare the standbys of %s with its demoted server, which has failed", name)
-            return ""
-        with contextlib.suppress(IpcError, TimeoutError):
-            reports = await read_reports(self._attrd, name)
-            standbys = [node for node in reports if node != former.node and former.verdict.get(node, True)]
-            answers = await await_answers(self._attrd, name, standbys, goal)
-            holders += (node for node, answer in answers.items() if not replica_state.describe_gap(goal, answer))
-        return replica_state.FINAL_PREFIX + " ".join(holders)
+        """Return the final verdict of a demoted server, or "" if that has restarted and lost its last writes."""
+        for _ in range(_ATTEMPTS):
+            goal = await ask_server(instance.query, instance.job, former.node, self._secrets)
+            if goal.position is not None and goal.position < former.position:
+                return ""
+            with contextlib.suppress(IpcError, TimeoutError):
+                if goal.position is not None:
+                    nodes = {*await read_reports(self._attrd, name), *former.verdict} - {former.node}
+                    standbys = [node for node in sorted(nodes) if former.verdict.get(node, True)]
+                    answers = await await_answers(self._attrd, name, standbys, goal)
+                    holders = (node for node, each in answers.items() if not replica_state.describe_gap(goal, each))
+                    return replica_state.FINAL_PREFIX + " ".join((former.node, *holders))
+            await asyncio.sleep(1)
+        log.warning("cannot compare the standbys of %s with its demoted server, so none counts as current", name)
+        return replica_state.FINAL_PREFIX + former.node
 
     async def _follow(self, name: str, instance: _Instance) -> None:
         requests: tuple[str, ...] = ()
@@ -142,7 +151,8 @@ class ReplicaWatch:
                 log.warning("the replica of %s on %s is not current: %s", name, standby, findings[standby].cause)
         value = answer and json.dumps(to_json(Report(answer, run, requests, findings)), separators=(",", ":"))
         await self._publish(replica_state.REPORT_PREFIX + name, value, is_private=True)
-        if any(report.answer.is_primary for other, report in reports.items() if other != node):
+        has_successor = any(report.answer.is_primary for other, report in reports.items() if other != node)
+        if has_successor or (instance.is_promoted and not instance.change):
             instance.final = ""
         verdict = instance.final or replica_state.format_verdict(review.verdict)
         await self._publish(replica_state.VERDICT_PREFIX + name, verdict)

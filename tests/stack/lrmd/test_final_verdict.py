@@ -19,7 +19,7 @@ PARAMS = {"CRM_meta_on_node": "node1", "CRM_meta_promoted_max": "1"}
     [
         ("redis", OcfCode.PROMOTED, 10, {"node2": False}),
         ("redis", OcfCode.PROMOTED, 3, {}),  # restarted with older data
-        ("redis", OcfCode.PROMOTED, None, {}),
+        ("redis", OcfCode.PROMOTED, None, {"node2": False}),
         ("redis", OcfCode.OK, 10, {}),
         ("redis", OcfCode.FAILED_PROMOTED, 10, {}),
         ("pgsqlms", OcfCode.PROMOTED, 10, {}),
@@ -36,6 +36,7 @@ async def test_only_an_intact_primary_condemns_its_standbys(monkeypatch, tmp_pat
         return await watch.run(AgentJob(AgentId.parse(agent), "db", action, params=PARAMS), run_agent)
 
     monkeypatch.setattr(replica_watch, "ask_server", ask)
+    monkeypatch.setattr(replica_watch, "_ATTEMPTS", 1)
     watch = replica_watch.ReplicaWatch(NodeSettings(ipc_prefix=f"{tmp_path.name}-absent-"), lambda _: True)
     try:
         await run("monitor", monitor)

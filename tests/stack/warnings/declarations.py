@@ -164,7 +164,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "lrmd/fence_resources.py": {"connection to the fencer lost": RECONNECTS},
     "lrmd/fenced_peers.py": {"keeps its replication link": LogOnly("the service's own timeout ends the link")},
     "lrmd/replica_watch.py": {
-        "cannot compare the standbys": LogOnly("the switchover goes on, as after a crash"),
+        "cannot compare the standbys": Status("replicas._check_standby"),
         "is not current": Status("replicas._check_finding"),
     },
     "lrmd/running_agents.py": {"internal error in the executor": FAILED, "in _log_output()": DETAIL},

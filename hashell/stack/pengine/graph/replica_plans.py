@@ -211,7 +211,7 @@ class _Replicas:
     def _list_confirmed(self) -> list[str]:
         """Return the listed nodes that the final verdict of a demoted primary, if there is one, does not condemn."""
         listed = split_nodes(self._listed or "")
-        for node in (each for each in self._instances if each.name in listed):
+        for node in (each for each in self._ws.nodes if each.name in listed and each.online and not each.unclean):
             for value in (node.attrs.get(name) or "" for name in self._attributes):
                 if value.startswith(FINAL_PREFIX):
                     return [name for name in listed if name not in parse_verdict(value, self._asking)]

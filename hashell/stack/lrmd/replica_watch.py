@@ -119,6 +119,8 @@ class ReplicaWatch:
             answer = Answer(State.CONNECTING, f"its {instance.change} action is running")
         elif instance.is_running:
             answer = await ask_server(instance.query, instance.job, node, self._secrets)
+            if answer.state is State.UNKNOWN and instance.job.action == "demote":  # pgsql demotes by stopping
+                answer = Answer(State.CONNECTING, "it has just been demoted")
         if instance.run != run:
             return
         former = review.verdict

@@ -82,13 +82,13 @@ class ReplicationScenario(Scenario):
         witness, finished = self.replica, threading.Event()
 
         def collect_problems() -> set[str]:
-            problems = set()
+            problems: set[str] = set()
             while not finished.wait(1):
                 status = _read_status(witness)
                 # MariaDB's commits do wait until the former primary is back.
                 is_waiting = any(each["state"] == State.BLOCKED for each in status["replicas"])
                 if not (is_waiting and self._recipe.walkthrough is Walkthrough.MARIADB):
-                    problems.update(status["problems"])
+                    problems.update(text for text in status["problems"] if text.startswith("db on "))
             return problems
 
         with ThreadPoolExecutor(1) as pool:

@@ -83,6 +83,7 @@ def test_without_the_verdict_that_standby_loses_writes(start, monkeypatch, fault
 )
 def test_a_fault_of_the_primarys_host_leaves_its_standbys_promotable(start, fault):
     run = start("nodes=3")
+    run.cluster.slow = 0.0
     run.perform(f"fault {fault} wait=0")
     standbys = [run.cluster.nodes[n].machine.replica for n in (2, 3)]
     assert run.cluster.net.run_until(lambda: any(each.is_writable for each in standbys), 30.0)

@@ -43,6 +43,8 @@ SELECT to_json(answer) FROM (SELECT NOT standby AS is_primary,
   (SELECT json_object_agg(name, setting) FROM s WHERE name = ANY ('{{{",".join(_NAMES.split())}}}')) AS settings,
   (SELECT coalesce(json_object_agg(name, lower(coalesce(f.setting, boot_val))), '{{}}') FROM s LEFT JOIN f USING (name)
     WHERE pending_restart AND source <> 'command line') AS pending,
+  standby AND (pg_stat_file('standby.signal', true)).size IS NULL AS lacks_signal,
+  standby AND (pg_stat_file(current_setting('hba_file'), true)).modification > pg_conf_load_time() AS has_old_rules,
   (SELECT sourcefile FROM s WHERE name = 'synchronous_standby_names') AS names_file,
   ARRAY(SELECT concat('line ', sourceline, ' of ', sourcefile) FROM f
     WHERE NOT EXISTS (SELECT FROM s WHERE s.name = lower(f.name) AND pending_restart)
@@ -109,6 +111,8 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
     if is_paf:
         members = "*" if "*" in names else ", ".join(sorted(names | {node.lower()}))
         shared["synchronous_standby_names"] = f"{needed} ({members})" if needed else "empty"
+        if "," not in (host := _parse_conninfo(settings["primary_conninfo"]).get("host", ",")):  # a list may differ
+            shared["the host in primary_conninfo"] = host.lower()
     return Answer(
         state,
         cause,
@@ -130,10 +134,13 @@ def _parse_standby_names(value: str) -> tuple[int, set[str]]:
     return int(counted[1]) if counted else min(len(names), 1), names
 
 
+def _parse_conninfo(value: str) -> dict[str, str]:
+    return {key: text.strip("'") for key, text in re.findall(r"(\w+)\s*=\s*('(?:\\.|[^'])*'|(?:\\.|\S)*)", value)}
+
+
 def _check_settings(row: dict[str, Any], params: Mapping[str, str], node: str, is_paf: bool) -> Iterator[str]:
     settings = row["settings"]
-    pairs = re.findall(r"(\w+)\s*=\s*('(?:\\.|[^'])*'|(?:\\.|\S)*)", settings["primary_conninfo"])
-    source = {key: value.strip("'") for key, value in pairs}
+    source = _parse_conninfo(settings["primary_conninfo"])
     name = node if "://" in settings["primary_conninfo"] else source.get("application_name", "")
     if (is_paf or not row["is_primary"]) and name.lower() != node.lower():
         yield f"application_name in primary_conninfo is '{name}', so the agent does not recognize {node}"
@@ -151,6 +158,10 @@ def _check_settings(row: dict[str, Any], params: Mapping[str, str], node: str, i
                 yield f"{name} {verb} {value}, so the agent will not find the server"
             elif name == "listen_addresses" and is_virtual and covering.isdisjoint(re.split(r"[\s,]+", value.lower())):
                 yield f"{name} {verb} '{value}', so the server does not answer on the virtual IP"
+    if row["lacks_signal"]:
+        yield "standby.signal is missing from the data directory, so a promotion ends the server"
+    if row["has_old_rules"]:
+        yield "pg_hba.conf has changed since the last reload, so the old rules would apply after a promotion"
     yield from (f"{line} is invalid, so the server may not start again" for line in row["invalid"][:3])
 
 

@@ -27,6 +27,7 @@ SETTINGS = {
 
 def render(settings: dict[str, str] | None = None, **changes: object) -> str:
     row = dict.fromkeys(("is_primary", "is_paused", "is_waiting", "replay_wait", "names_file", "hba"))
+    row |= {"lacks_signal": False, "has_old_rules": False}
     row |= {"position": 8192, "applied": 8000, "history": "7/1", "is_streaming": True, "synchronous": 0}
     row |= {"pending": {}, "invalid": [], "slots": [], "exempt": [], "settings": SETTINGS | (settings or {})}
     return json.dumps(row | changes)
@@ -47,6 +48,19 @@ def test_conflict_or_partial_record_is_no_stalled_replay(wait: str) -> None:
 @pytest.mark.parametrize(("names", "count"), [("", 0), ("*", 0), ("node2,node3", 0), ("ANY 2 (node1,node2,node3)", 1)])
 def test_standby_names_must_outlast_a_failover(names: str, count: int) -> None:
     assert len(replay(query_paf, {}, render({"synchronous_standby_names": names}))[0].defects) == count
+
+
+@pytest.mark.parametrize(("column", "file"), [("lacks_signal", "standby.signal"), ("has_old_rules", "pg_hba.conf")])
+def test_file_that_matters_only_at_a_promotion_is_a_defect(column: str, file: str) -> None:
+    (defect,) = replay(query_paf, {}, render(None, **{column: True}))[0].defects
+    assert file in defect
+
+
+@pytest.mark.parametrize(("host", "differs"), [("192.0.2.104", False), ("192.0.2.11", True), ("node2,node3", False)])
+def test_standby_must_follow_the_address_that_moves(host: str, differs: bool) -> None:
+    wanted = replay(query_paf, {}, render())[0].shared
+    shared = replay(query_paf, {}, render({"primary_conninfo": f"host={host} application_name=node1"}))[0].shared
+    assert bool(shared.items() - wanted.items()) == differs
 
 
 @pytest.mark.parametrize(("mode", "count"), [("sync", 2), ("async", 0)])

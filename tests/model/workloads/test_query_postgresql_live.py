@@ -8,10 +8,10 @@ import pytest
 
 from hashell.model.replica_state import Answer, State, describe_gap
 from hashell.model.workloads.postgresql import build_psql, query_paf, query_pgsql
-from tests.workloads.paf import conftest as servers
-from tests.workloads.paf.conftest import Site, site  # noqa: F401
 from tests.model.workloads.queries import drive, execute
 from tests.support.patience import wait_until
+from tests.workloads.paf import conftest as servers
+from tests.workloads.paf.conftest import Site, site  # noqa: F401
 
 
 class Pair:
@@ -115,6 +115,17 @@ def test_drifted_files_and_slots_are_reported(pair: Pair) -> None:
         pair.wait_for_defect("primary", file)
     pair.append("node", "postgresql.conf", "no such syntax")
     pair.wait_for_defect("node", "postgresql.conf")
+
+
+def test_standby_needs_its_signal_file_and_reloaded_rules(pair: Pair) -> None:
+    standby = pair.instances["node"]
+    wait_until(lambda: (standby.datadir / "pg_hba.conf").touch() or pair.ask("node").defects, "outdated rules")
+    pair.run("node", "SELECT pg_reload_conf()")
+    wait_until(lambda: not pair.ask("node").defects, "reloaded rules")
+    (standby.datadir / "standby.signal").unlink()
+    pair.wait_for_defect("node", "standby.signal")
+    standby.run("pg_ctl", "promote", "--no-wait", "-D", str(standby.datadir))
+    wait_until(lambda: not standby.is_running(), "the end of the server")
 
 
 def test_raised_limit_counts_on_a_primary_at_once_and_on_a_standby_after_its_restart(pair: Pair) -> None:

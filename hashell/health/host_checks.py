@@ -18,7 +18,9 @@ from hashell.health.requirements import Requirement, Requirements, list_daemon_r
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.values.ids import base_name
+from hashell.model.workloads import profile_of
 from hashell.status.dashboard.problem import abbreviate_names
+from hashell.workloads.checks import FAILOVER_NEEDS
 from hashell.workloads.needs import SKIPPED
 
 if TYPE_CHECKING:
@@ -33,6 +35,7 @@ _PASSED = {
     "samba-sync": "Samba acknowledges only writes that are on disk",
     "boot": "only the cluster starts the resources",
     "mounts": "the managed file systems are usable",
+    "promotion": "the database servers can log in to each other and write their data",
     "storage": "the CIB can be stored",
     "installation": "the cluster user can read the installation",
     "selinux": "SELinux does not isolate the daemons",
@@ -101,9 +104,14 @@ def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requ
         yield from requirements.list_for_node(context.eligible, at_boot=context.has_real_hosts)
         running = {base_name(view.id) for view in context.board.resources if view.serves and node in view.nodes}
         for primitive in (each for each in context.query.primitives() if each.get("id") in running):
-            if context.query.agent(primitive).type == "Filesystem":
-                parameters = context.query.parameters(primitive, known.attrs)
-                yield from list_mount_requirements(primitive.get("id", ""), node, parameters)
+            id, agent = primitive.get("id", ""), context.query.agent(primitive)
+            parameters = context.query.parameters(primitive, known.attrs)
+            if agent.type == "Filesystem":
+                yield from list_mount_requirements(id, node, parameters)
+            elif context.has_real_hosts and (list_needs := FAILOVER_NEEDS.get(profile_of(agent))):
+                for need in list_needs(parameters, (peer for peer in context.list_online("member") if peer != node)):
+                    message = f"{id} on {node} is not ready for a failover: it lacks {need.name}"
+                    yield Requirement(need.test, Check(need.check, State.PROBLEM, message, need.advice, node, id))
     if not context.settings.embedded:
         is_remote = node in context.list_online("remote")
         yield from list_daemon_requirements(node, "hashell-remoted" if is_remote else "hashelld")

@@ -137,7 +137,8 @@ def _redact(check: Check, secrets: set[str]) -> Check:
 def _is_superseded(context: Context, check: Check) -> bool:
     """Return whether a result repeats or contradicts the status: a failed CIB write, or a replica's problem."""
     if check.id in ("failover", "differences") and check.state is State.OK:  # both promise a failover
-        return bool(context.board.replica_problems)
+        is_unready = any(each.id == "promotion" and each.state is State.PROBLEM for each in context.results)
+        return is_unready or bool(context.board.replica_problems)
     if check.id == "storage" and check.state is State.OK:
         return any(report.has_write_problem for report in context.board.storage)
     failing = (report.node for report in context.board.storage if report.error)

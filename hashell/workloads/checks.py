@@ -10,6 +10,7 @@ from hashell.client.host import Host
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.timing_checks import NodeTiming, UnsafeTiming
+from hashell.model.workloads.postgresql import PAF
 from hashell.settings import NodeSettings
 from hashell.workloads import drbd, libvirt, mariadb, postgresql
 from hashell.workloads.needs import Primary, WriteTimeout, find_primaries
@@ -17,6 +18,7 @@ from hashell.workloads.needs import Primary, WriteTimeout, find_primaries
 _HOST_TIMEOUT = 10.0
 _READERS = {"drbd": drbd.read_timeouts, "mariadb": mariadb.read_timeouts, "postgresql": postgresql.read_timeouts}
 NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}  #: by workload, like the readers
+FAILOVER_NEEDS = {PAF: postgresql.list_failover_needs}  #: of a running instance, by profile
 
 
 def check_write_timeout(subject: str, timeout: WriteTimeout, fencing_time: float) -> UnsafeTiming | None:

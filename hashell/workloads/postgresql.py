@@ -1,4 +1,4 @@
-"""Reads how long a PostgreSQL primary keeps the connection to a lost standby.
+"""What a PostgreSQL server needs for a failover, and how long a primary keeps the connection to a lost standby.
 
 The pgsql agent turns synchronous replication off as soon as that connection is gone. The files are parsed here, because
 `postgres -C` would run a program that an uncommitted configuration names.
@@ -7,14 +7,15 @@ The pgsql agent turns synchronous replication off as soon as that connection is 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from math import inf
 from pathlib import Path
-from shlex import quote
+from shlex import join, quote
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.workloads.needs import WriteTimeout
+from hashell.model.workloads.postgresql import build_psql
+from hashell.workloads.needs import Need, WriteTimeout
 
 _DEFAULT_PGDATA = "/var/lib/pgsql/data"
 _MAX_INCLUDE_DEPTH = 10
@@ -23,6 +24,40 @@ _ARGUMENT = re.compile(r"""(?:-c\s*|--)["']?([\w-]+)=[\\"']*([^\s\\"']+)""")
 _UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600, "d": 86400}
 #: The defaults of Linux, which apply where PostgreSQL's setting is 0.
 _KEEPALIVE_IDLE, _KEEPALIVE_INTERVAL, _KEEPALIVE_COUNT = 7200, 75, 9
+#: A promotion writes a new WAL segment and a checkpoint.
+_MIN_FREE_MIB = 64
+# psql reads the connection string from the server, which keeps a password in it out of the process list.
+_LOGIN = r"""SELECT count(*) > 0 AS applies, min(concat_ws(' ', setting, 'hostaddr=' || host(address),
+  'replication=true application_name=hashell connect_timeout=3')) AS target FROM pg_settings, ({}) peer (address)
+  WHERE name = 'primary_conninfo' AND setting ~ '=' AND setting !~ '://' \gset
+\if :applies
+\connect -reuse-previous=off :target
+\endif
+"""
+_PRIMARY = "SELECT NULL::inet WHERE pg_is_in_recovery()"
+_STANDBY = """SELECT client_addr FROM pg_stat_replication WHERE application_name = '{}' AND client_addr IS NOT NULL
+  AND current_setting('listen_addresses') = '*'"""
+
+
+def list_failover_needs(params: Mapping[str, str], peers: Iterable[str]) -> Iterator[Need]:
+    """Yield tests of what a running server of PAF needs only after a failover: new logins, and its data directory.
+
+    An established connection outlasts a changed password, access rule or firewall. Each standby therefore logs in to
+    the primary again, and the primary to each standby.
+    """
+    logins = {"the primary": _PRIMARY} | {peer: _STANDBY.format(peer.replace("'", "''")) for peer in peers}
+    for peer, source in logins.items():
+        psql = build_psql(params, _LOGIN.format(source), is_paf=True)
+        run = f"cd /; printf %s {quote(psql.stdin or '')} | runuser -u {quote(psql.user or '')} -- {join(psql.argv)}"
+        advice = "check the role, its password in .pgpass, pg_hba.conf and the firewall"
+        # psql exits with 2 if the local server does not answer, which the status reports.
+        yield Need("promotion", f"{run} 2>&1; test $? != 3", f"a working replication login to {peer}", advice)
+    data, user = params.get("datadir") or params.get("pgdata") or _DEFAULT_PGDATA, psql.user or ""
+    find = f"cd {quote(data)} && ! runuser -u {quote(user)} -- find -H . pg_wal global/pg_control -maxdepth 0"
+    test = f"{find} '(' ! -writable -o -name . -perm /027 ')' -printf '%p: mode %m, owner %u;\\n' 2>&1 | grep ."
+    yield Need("promotion", test, f"the right permissions in {data}", f"give it to {user}, with mode 700")
+    test = f"! df -Pm {quote(data)} {quote(data)}/pg_wal | awk 'NR > 1 && $4 < {_MIN_FREE_MIB} {{print $6}}' | grep ."
+    yield Need("promotion", test, f"{_MIN_FREE_MIB} MiB of free space for {data}", "free some space")
 
 
 def read_timeouts(host: Host, params: Mapping[str, str]) -> list[WriteTimeout]:

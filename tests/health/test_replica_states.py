@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.health import runner
-from hashell.health.results import State
+from hashell.health.results import Check, State
 from hashell.lightclass import replace
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
@@ -37,3 +37,9 @@ def test_replication_passes_only_on_evidence(settle: Settle, asking: str, replic
     assert sum(PAUSED.cause in each.message for each in checks) == (replicas == reports(n2=PAUSED))
     is_promised = any(each.id == "failover" and each.state is State.OK for each in checks)
     assert is_promised is (expected in (State.OK, State.NOTE))
+
+
+def test_server_that_is_not_ready_voids_the_promise_of_a_failover(settle: Settle) -> None:
+    context = settle("primitive web ocf:pacemaker:Dummy")
+    context.results.append(Check("promotion", State.PROBLEM, "a login fails"))
+    assert not [each for each in runner.run_checks(context) if each.id == "failover" and each.state is State.OK]

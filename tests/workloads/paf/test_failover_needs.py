@@ -1,0 +1,49 @@
+"""The host checks of a running PAF instance, against real servers."""
+
+from __future__ import annotations
+
+import shutil
+
+from hashell.client.host import Host
+from hashell.health.host_checks import evaluate
+from hashell.health.requirements import Requirement
+from hashell.health.results import Check, State
+from hashell.settings import NodeSettings
+from hashell.workloads.paf.instance import Instance
+from hashell.workloads.postgresql import list_failover_needs
+from tests.support.patience import wait_until
+from tests.workloads.paf.conftest import Site
+
+
+def list_lacking(instance: Instance) -> list[str]:
+    params = {"bindir": instance.bindir, "datadir": instance.datadir, "pghost": instance.host, "pgport": instance.port}
+    needs = list_failover_needs({name: str(value) for name, value in params.items()}, ["node", "it's"])
+    tests = [Requirement(need.test, Check(need.check, State.PROBLEM, need.name)) for need in needs]
+    checks = evaluate(Host("node1", NodeSettings(), local=True), tests)
+    return [check.message for check in checks if check.state is not State.OK]
+
+
+def test_streaming_standby_lacks_a_login_that_the_primary_would_now_refuse(site: Site) -> None:
+    standby = site.clone()
+    site.follow(standby)
+    assert list_lacking(site.primary) == list_lacking(standby) == []
+
+    (site.primary.datadir / "pg_hba.conf").write_text("local all all trust\n")
+    site.query(site.primary, "SELECT pg_reload_conf()")
+    (message,) = wait_until(lambda: list_lacking(standby), "a refused login")
+    assert "no pg_hba.conf entry for replication" in message
+    assert standby.is_streaming()
+
+
+def test_data_directory_must_be_private_writable_and_not_full(site: Site) -> None:
+    instance = site.clone(is_mounted=True)
+    instance.datadir.chmod(0o750)
+    assert list_lacking(instance) == []
+
+    instance.datadir.chmod(0o755)
+    shutil.chown(instance.datadir / "pg_wal", "root")
+    (instance.datadir / "filler").write_bytes(bytes(shutil.disk_usage(instance.datadir).free - 2**24))
+    permissions, space = list_lacking(instance)
+    assert "mode 755" in permissions
+    assert "pg_wal: mode 700, owner root" in permissions
+    assert "free space" in space

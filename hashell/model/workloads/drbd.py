@@ -24,7 +24,7 @@ def has_safe_quorum(settings: str) -> bool:
 
 
 def query_drbd(params: Mapping[str, str], node: str) -> Generator[Command, str, Answer]:
-    events = yield Command(("drbdsetup", "events2", "--now", params["drbd_resource"]))
+    events = yield Command(("drbdsetup", "events2", "--now", "--statistics", params["drbd_resource"]))
     if not (resources := list_objects(events, "resource")):
         raise LookupError(f"the DRBD resource {params['drbd_resource']} is not up")
     devices, peers = list_objects(events, "device"), list_objects(events, "peer-device")
@@ -45,7 +45,10 @@ def query_drbd(params: Mapping[str, str], node: str) -> Generator[Command, str, 
         return Answer(State.BEHIND, f"its disk is {stale[0]}")
     if any(peer["replication"] in ("Behind", "WFBitMapT", "StartingSyncT", "WFSyncUUID") for peer in peers):
         return Answer(State.BEHIND, "it waits for a resynchronization")
-    return Answer(State.CURRENT)
+    # A hanging disk stays UpToDate. It shows only as requests that are pending while none completes.
+    done = sum(int(device.get(name, 0)) for device in devices for name in ("read", "written"))
+    pending = sum(int(device.get("lower-pending", 0)) for device in devices)
+    return Answer(State.CURRENT, position=done + pending if pending else None, applied=done)
 
 
 DRBD = Profile(

@@ -48,11 +48,12 @@ def list_failover_needs(params: Mapping[str, str], peers: Iterable[str]) -> Iter
     logins = {"the primary": _PRIMARY} | {peer: _STANDBY.format(peer.replace("'", "''")) for peer in peers}
     for peer, source in logins.items():
         psql = build_psql(params, _LOGIN.format(source), is_paf=True)
-        run = f"cd /; printf %s {quote(psql.stdin or '')} | runuser -u {quote(psql.user or '')} -- {join(psql.argv)}"
+        user, env = psql.user or "", (f"{name}={value}" for name, value in psql.env.items())
+        run = f"cd /; printf %s {quote(psql.stdin or '')} | runuser -u {join((user, '--', 'env', *env, *psql.argv))}"
         advice = "check the role, its password in .pgpass, pg_hba.conf and the firewall"
         # psql exits with 2 if the local server does not answer, which the status reports.
         yield Need("promotion", f"{run} 2>&1; test $? != 3", f"a working replication login to {peer}", advice)
-    data, user = params.get("datadir") or params.get("pgdata") or _DEFAULT_PGDATA, psql.user or ""
+    data = params.get("datadir") or params.get("pgdata") or _DEFAULT_PGDATA
     find = f"cd {quote(data)} && ! runuser -u {quote(user)} -- find -H . pg_wal global/pg_control -maxdepth 0"
     test = f"{find} '(' ! -writable -o -name . -perm /027 ')' -printf '%p: mode %m, owner %u;\\n' 2>&1 | grep ."
     yield Need("promotion", test, f"the right permissions in {data}", f"give it to {user}, with mode 700")

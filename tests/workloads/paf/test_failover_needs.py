@@ -24,6 +24,8 @@ def list_lacking(instance: Instance) -> list[str]:
 
 
 def test_streaming_standby_lacks_a_login_that_the_primary_would_now_refuse(site: Site) -> None:
+    site.query(site.primary, "CREATE TABLE pg_settings ()")  # which must not hide the catalog's
+    site.query(site.primary, "ALTER DATABASE postgres SET search_path = public, pg_catalog")
     standby = site.clone()
     site.follow(standby)
     assert list_lacking(site.primary) == list_lacking(standby) == []

@@ -117,6 +117,17 @@ def test_drifted_files_and_slots_are_reported(pair: Pair) -> None:
     pair.wait_for_defect("node", "postgresql.conf")
 
 
+def test_standby_needs_its_signal_file_and_reloaded_rules(pair: Pair) -> None:
+    standby = pair.instances["node"]
+    wait_until(lambda: (standby.datadir / "pg_hba.conf").touch() or pair.ask("node").defects, "outdated rules")
+    pair.run("node", "SELECT pg_reload_conf()")
+    wait_until(lambda: not pair.ask("node").defects, "reloaded rules")
+    (standby.datadir / "standby.signal").unlink()
+    pair.wait_for_defect("node", "standby.signal")
+    standby.run("pg_ctl", "promote", "--no-wait", "-D", str(standby.datadir))
+    wait_until(lambda: not standby.is_running(), "the end of the server")
+
+
 def test_raised_limit_counts_on_a_primary_at_once_and_on_a_standby_after_its_restart(pair: Pair) -> None:
     for node in pair.instances:
         pair.run(node, "ALTER SYSTEM SET max_connections = 200")

@@ -30,7 +30,8 @@ def with_replicas(board: Board, cib: _Element, reports: Sequence[Replica] | None
             is_settling = board.is_busy(clone.id) or abs(now - _find_last_action(cib, name)) < SETTLING_SECONDS
             findings = {} if reports is None else _collect_findings(cib, name, views, reports, is_settling)
             silent = [node for node, finding in findings.items() if finding.state is State.UNKNOWN]
-            has_primary = any(view.role != "Unpromoted" for node, view in views.items() if node not in silent)
+            roles = {view.role for node, view in views.items() if node not in silent}
+            has_primary = not roles.isdisjoint(("Promoted", "Started"))  # not during a promotion or demotion
             _, listed = find_current_nodes(cib, name) or ("", list(views))
             for node, view in sorted(views.items()):
                 finding, is_primary = findings.get(node), view.role == "Promoted"

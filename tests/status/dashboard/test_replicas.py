@@ -107,3 +107,11 @@ def test_why_begins_with_the_cause(words: str, count: int) -> None:
     answers = add_replicas(build_explanation(cib, *words.split()), assess(cib, reports(n2=PAUSED))).answers
     assert PAUSED.cause in answers[0].text
     assert sum(each.question == "replica" for each in answers) == count
+
+
+def test_standbys_need_not_follow_a_primary_that_is_still_being_promoted() -> None:
+    cib = database(acted_at=NOW)
+    (promotion,) = cib.iterfind(".//lrm_rsc_op[@operation='promote']")
+    promotion.attrib.update({"op-status": "-1", "rc-code": "193", "call-id": "-1"})
+    board = assess(cib, reports(n1=CONNECTING, n2=DISCONNECTED, n3=DISCONNECTED))
+    assert not [each for each in board.replica_problems if not each.notice]

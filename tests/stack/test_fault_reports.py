@@ -56,7 +56,7 @@ async def test_an_alert_is_a_fault_while_it_keeps_failing(tmp_path: Path, active
     agent, ended = tmp_path / "alert", asyncio.Queue[int]()
     agent.write_text('#!/bin/sh\necho "refused $password" >&2\nexit $code\n')
     agent.chmod(0o755)
-    runs = AgentRuns(NodeSettings(user=""), Mock(), Mock(), lambda run, _result: ended.put_nowait(run))
+    runs = AgentRuns(NodeSettings(user=""), Mock(), Mock(), Mock(), lambda run, _result: ended.put_nowait(run))
 
     async def run(number: int, code: int, recipient: str = "a") -> list[str]:
         env = {"code": str(code), "password": "hunter2", "CRM_alert_recipient": recipient}

@@ -8,7 +8,6 @@ from lxml import etree
 from hashell import api
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report
-from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.listing.display import Display
@@ -89,10 +88,9 @@ def test_connectivity_check_is_named_with_its_target() -> None:
 
 
 @pytest.mark.parametrize(("score", "is_reported"), [(None, True), ("-INFINITY", True), ("0", False), ("5", False)])
-def test_replicas_that_cannot_be_promoted_get_a_notice(score: str | None, is_reported: bool) -> None:
+def test_replicas_that_cannot_be_promoted_are_a_problem(score: str | None, is_reported: bool) -> None:
     states = state(1, ran("db"), attrs={"master-db": "10"})
     states += state(2, ran("db"), attrs={"master-db": score} if score else {})
     root = etree.XML(cib(clone("dbs", primitive("db"), promotable="true"), states=states))
     root.findall(".//lrm_rsc_op")[0].attrib.update({"operation": "promote", "operation_key": "db_promote_0"})
-    notices = notices_of(facts_of(root, Display(), NOW).board())
-    assert any(notice.remedy == "why dbs" for notice in notices) is is_reported
+    assert any(problem.remedy == "why dbs n2" for problem in find_problems(root)) is is_reported

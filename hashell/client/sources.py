@@ -24,6 +24,7 @@ class FileSource:
     path: Path
     when: float = 0.0  #: for a CIB from a report, the epoch time to treat as the present
     is_scratch: bool = False  #: a temporary copy, whose changes are not recorded for rollback
+    origin: Source | None = None  #: the running cluster whose changes a dry run predicts on this copy
 
     def __str__(self) -> str:
         return f"file {self.path}"

@@ -9,7 +9,7 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.client.connection import Connection
-from hashell.client.sources import LiveSource, Source
+from hashell.client.sources import FileSource, LiveSource, Source
 from hashell.grammar.editable_cib import Cib
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 #: Looks and seconds between them for a standby that is still connecting, or is about to be listed.
 _LOOKS, _LOOK_SECONDS = 80, 0.25
-_REMEDY = "repair that first; a standby without all writes is promoted only by `resource force-promote`"
+_REMEDY = "repair that first, or there may be no primary until {} runs it again or you use `resource force-promote`"
 
 
 def find_unready_successors(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
@@ -39,7 +39,8 @@ def find_unready_successors(before: _Element, after: _Element, source: Source | 
 
     Nodes that do not ask their servers are taken at their agent's word. Raises HashellError.
     """
-    if not isinstance(source, LiveSource):
+    live = source.origin if isinstance(source, FileSource) else source
+    if not isinstance(live, LiveSource):
         return
     query = CibQuery(before)
     for primitive in (each for each in query.primitives() if profile_of(query.agent(each)).query):
@@ -51,7 +52,7 @@ def find_unready_successors(before: _Element, after: _Element, source: Source | 
         successors, stays = _predict(after, name, primaries[0])
         if not successors or {*successors} - {*asking} or (successors, stays) == _predict(before, name, primaries[0]):
             continue
-        with closing(Connection(place=lambda: source)) as connection:
+        with closing(Connection(place=lambda: live)) as connection:
             try:
                 cause = connection.run(_explain_refusal(connection.cluster(), name, primaries[0], successors))
             except (IpcError, TimeoutError) as error:
@@ -59,7 +60,7 @@ def find_unready_successors(before: _Element, after: _Element, source: Source | 
                 continue
         if cause:
             message = f"{name} cannot be switched over from {primaries[0]}: {cause}"
-            yield Risk(Harm.DATA_LOSS, message, _REMEDY, hazard=Hazard.OUTDATED_REPLICA)
+            yield Risk(Harm.DATA_LOSS, message, _REMEDY.format(primaries[0]), hazard=Hazard.OUTDATED_REPLICA)
 
 
 def _locate(cib: _Element, name: str) -> dict[str, bool]:
@@ -98,7 +99,7 @@ async def _explain_refusal(cluster: Cluster, name: str, primary: str, successors
                 break
             if len(findings) == len(successors) and states.isdisjoint((State.CURRENT, State.CONNECTING)):
                 return "; ".join(f"{node} is not current, because {each.cause}" for node, each in findings.items())
-            if report is not None and report.answer.state is State.UNKNOWN:
+            if report is not None and not report.answer.is_primary and report.answer.state is not State.CONNECTING:
                 break
             await asyncio.sleep(_LOOK_SECONDS)
         goal = (await await_answers(client, name, [primary]))[primary]

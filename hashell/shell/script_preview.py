@@ -51,10 +51,11 @@ class PreviewSession(Session):
         self._origin, self._path = origin, path
         cib = origin.workspace.original.root
         write_atomically(path, pretty(cib))
-        # The origin's environment selects the directories of the agents.
-        self.connection = Connection(origin.environ, self.tell, lambda: FileSource(path, is_scratch=True))
-        self.connection.before_change = self.confirm_quorum
         self.is_live = origin.connection.opened is not None and not origin.is_file
+        source = FileSource(path, is_scratch=True, origin=origin.target if self.is_live else None)
+        # The origin's environment selects the directories of the agents.
+        self.connection = Connection(origin.environ, self.tell, lambda: source)
+        self.connection.before_change = self.confirm_quorum
         self._expired = read_expired_node_ids(origin, cib) if self.is_live else frozenset()
         self._copied = origin.environ().get("CIB_shadow") or "live"
         self._is_elsewhere = False  # the script has selected another CIB than the copied one

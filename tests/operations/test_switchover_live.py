@@ -97,7 +97,13 @@ def test_switchover_is_refused_from_a_link_failure_until_its_repair(site):
     site.run("-y node standby node1", ExitCode.REFUSED)
     wait_until(lambda: site.list_current() == ["node1"])
     assert site.list_states() == ["current", "behind"]
-    for command in ("node standby node1", "resource move db-clone node2", "cluster stop node1"):
+    for command in (
+        "node standby node1",
+        "--dry-run node standby node1",
+        "--dry-run resource move db-clone node2",
+        "resource move db-clone node2",
+        "cluster stop node1",
+    ):
         site.run(f"-y {command}", ExitCode.REFUSED)
     assert site.list_primaries() == ["node1"]
 
@@ -124,6 +130,7 @@ def test_demotion_keeps_a_lacking_standby_from_its_promotion(site):
     wait_until(lambda: site.list_current() == ["node1"])
     site.run("cluster wait_for_startup")
     assert site.list_primaries() == []
+    assert site.list_states() == ["disconnected"]
 
     site.set_standby(None)
     wait_until(lambda: site.list_primaries() == ["node1"])

@@ -41,7 +41,7 @@ class _Track:
             self.missing.popleft()
             self.has_caught_up = True
         lag = int(max(0.0, now - self.missing[0][0] - INTERVAL)) if self.missing else 0
-        known = None if primary.position is None else lag
+        known = None if primary.position is None or standby.state is State.UNKNOWN else lag
         is_stuck = standby.applied is not None and self.applied == standby.applied < (standby.position or 0)
         self.applied = standby.applied
         if standby.state is not State.CURRENT:

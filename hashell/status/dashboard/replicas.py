@@ -35,6 +35,8 @@ def with_replicas(board: Board, cib: _Element, reports: Sequence[Replica] | None
             _, listed = find_current_nodes(cib, name) or ("", list(views))
             for node, view in sorted(views.items()):
                 finding, is_primary = findings.get(node), view.role == "Promoted"
+                if finding and finding.state is State.CURRENT and not has_primary and view.role == "Unpromoted":
+                    finding = Finding(State.DISCONNECTED, "there is no primary", defects=finding.defects)
                 found = list(_check_finding(board, clone.id, node, finding, has_primary)) if finding else []
                 is_current = finding is None or finding.state is State.CURRENT
                 if is_current and has_primary and view.role == "Unpromoted" and view.managed:

@@ -169,10 +169,11 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
         elif (was.state != r.state or was.nodes != r.nodes) and _describe_state(was, node) != _describe_state(r, node):
             yield _report_resource(when, name, f"{name}: {_describe_change(was, r, node)}", r.problem)
         elif was.problem != r.problem and not r.next_action:  # an imminent start gets its own event
+            where = f" on {r.nodes[0]}" if r.replication else ""
             yield _report_resource(
                 when,
                 name,
-                f"{name} {'has a problem' if r.problem else 'has recovered'}: {', '.join(r.flags()) or r.state}",
+                f"{name}{where} {'has a problem' if r.problem else 'has recovered'}: {', '.join(r.flags()) or r.state}",
                 r.problem,
             )
         elif was.managed != r.managed:

@@ -24,9 +24,9 @@ from hashell.ra.systemd import unit_name
 
 #: Agents that contact hosts outside the cluster.
 _OUTSIDE = "aliyun|aws|azure-ev|gcp|ibm|oci|openstack|osc|powervs|dnsupdate|vmware|ping|booth|smb-share"
-_INTRUSIVE = [name for name, profile in PROFILES.items() if profile.has_intrusive_monitor]
+_INTRUSIVE = tuple(name for name, profile in PROFILES.items() if profile.has_intrusive_monitor)
 #: LVM rescans all disks. Route needs the virtual IP.
-_UNSAFE = {"monitor": "|".join([_OUTSIDE, *_INTRUSIVE]), "validate-all": f"{_OUTSIDE}|LVM|Route"}
+_UNSAFE = {"monitor": _OUTSIDE, "validate-all": f"{_OUTSIDE}|LVM|Route"}
 _HISTORY = "status/node_state[@uname='{}']/lrm/lrm_resources/lrm_resource[@id='{}']/lrm_rsc_op"
 _OTHER_UNIT = r"(?!hashell|pacemaker|user@).*\.service"
 _BLANK_NODE = dict.fromkeys(("HA_RSCTMP", "HA_VARRUN", "HASHELL_NODE_NAME"), "/dev/null/none")
@@ -158,7 +158,9 @@ class Survey(Prober):
             env = ocf_environment(daemon_environment(settings, {}, sys.executable), job, str(settings.ocf_root))
             intervals = (int(op.get("interval", "0")) for op in query.root.iterfind(_HISTORY.format(node, subject.id)))
             is_known = subject.address or (node in subject.active and any(0 < each <= _PROMPT for each in intervals))
-            for action in ["validate-all"] if is_known else ["validate-all", "monitor"]:
+            for action in (
+                ["validate-all"] if is_known or agent.type.startswith(_INTRUSIVE) else ["validate-all", "monitor"]
+            ):
                 if not re.match(_UNSAFE[action], agent.type):
                     yield (subject.id, action), ["run_agent", commands, action, env]
                     # Embedded nodes share a host, so an agent may see another node's service. A blank node shows that.

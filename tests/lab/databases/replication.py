@@ -111,7 +111,12 @@ class ReplicationScenario(Scenario):
             self._expect_alarm(replica)
             _print_time("the health check has failed", began)
             immediate.result()
-            wait_for(f"the list without {replica.name}", lambda: not self._are_promotable([replica.name]), 10)
+            if self._recipe.walkthrough is Walkthrough.PGSQL and fault == self.cut_link:
+                # Its primary acknowledges nothing meanwhile, so the standby can still take over without a loss.
+                assert self._are_promotable([replica.name])
+                assert not self._list_writes(began + 1)
+            else:
+                wait_for(f"the list without {replica.name}", lambda: not self._are_promotable([replica.name]), 10)
             self._expect_refusal(*switchover)
             self._expect_refusal("-y", *switchover)
             if len(self.hosts) == 2:

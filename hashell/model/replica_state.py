@@ -42,7 +42,7 @@ class Answer(NamedTuple):
     is_primary: bool = False
     position: int | None = None  #: the end of the log that this server would keep as a primary
     applied: int | None = None  #: how far a standby has applied that log, unless it delays that on purpose
-    history: str = ""  #: positions are comparable only if this is equal
+    history: str = ""  #: positions are comparable only if this is equal, or empty on the primary
     is_synchronous: bool = False  #: this primary acknowledges no commit alone
     lost: str = ""  #: a clause, if a primary knows that no standby follows it
     defects: tuple[str, ...] = ()  #: a clause for each effective setting that defeats a failover or its promise
@@ -134,4 +134,5 @@ def has_reached(primary: Answer, standby: Answer) -> bool:
     """Return whether a standby has all that a primary had when it answered. Without positions, nothing is missing."""
     if primary.position is None:
         return True
-    return standby.position is not None and standby.history == primary.history and standby.position >= primary.position
+    is_comparable = primary.history in ("", standby.history)
+    return is_comparable and standby.position is not None and standby.position >= primary.position

@@ -1,4 +1,7 @@
-"""Two embedded nodes whose Redis agent calls every replica healthy, while a stand-in for redis-cli tells the truth."""
+"""Two embedded nodes whose Redis agent calls every replica healthy, while a stand-in for redis-cli tells the truth.
+
+Either the first primary or its standby can be a remote node, whose connection moves with node1's standby.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +21,12 @@ from tests.support.patience import wait_until
 CONFIGURATION = """
 property dc-deadtime=1s
 primitive db ocf:site:redis \\
-    params 2: rule #uname eq node1 rundir={place}/node1 \\
-    params 1: rundir={place}/node2 client_bin={place}/cli config=/dev/null \\
+    params 2: rule #uname eq {first} rundir={place}/{first} \\
+    params 1: rundir={place}/{second} client_bin={place}/cli config=/dev/null \\
     op monitor interval=10s op monitor interval=9s role=Promoted
 clone db-clone db meta promotable=true
-location home db-clone role=Promoted 100: node1
+location home db-clone role=Promoted 100: {first}
+location pair db-clone resource-discovery=never rule -inf: #uname ne {first} and #uname ne {second}
 """
 AGENT = """#!/bin/sh
 case $1 in
@@ -36,8 +40,8 @@ CLIENT = '#!/bin/sh\ncat "${2%/*}/role" "${2%/*}/info"\n'
 
 
 class Site:
-    def __init__(self, hashell, place: Path) -> None:
-        self._hashell, self._place = hashell, place
+    def __init__(self, hashell, place: Path, nodes: tuple[str, str]) -> None:
+        self._hashell, self._place, self.nodes = hashell, place, nodes
 
     def run(self, command: str, code: int = 0) -> str:
         result = self._hashell(*command.split())
@@ -50,11 +54,11 @@ class Site:
         write_atomically(self._place / node / "info", info)
 
     def set_standby(self, value: str | None) -> None:
-        """Change node1's standby as Pacemaker's tools would, without any check."""
+        """Change the first node's standby as Pacemaker's tools would, without any check."""
 
         async def update() -> None:
             client = AttrdClient(EmbeddedCluster(self._place / "embedded").node_settings("node1"), "test")
-            await client.update("standby", value)
+            await client.update("standby", value, self.nodes[0], remote=self.nodes[0] == "remote1")
             await client.close()
 
         asyncio.run(update())
@@ -63,25 +67,27 @@ class Site:
         return self.run("configure get_property current-replicas-db").split()
 
     def list_primaries(self) -> list[str]:
-        return [node for node in ("node1", "node2") if "master" in (self._place / node / "role").read_text()]
+        return [node for node in self.nodes if "master" in (self._place / node / "role").read_text()]
 
     def list_states(self) -> list[str]:
-        return [each["state"] for each in json.loads(self.run("--output-as=json status"))["replicas"]]
+        states = {each["node"]: each["state"] for each in json.loads(self.run("--output-as=json status"))["replicas"]}
+        return [states[node] for node in self.nodes if node in states]
 
 
 @pytest.fixture
-def site(hashell, monkeypatch, tmp_path):
+def site(hashell, monkeypatch, tmp_path, request):
+    first, second = nodes = getattr(request, "param", ("node1", "node2"))
     monkeypatch.delenv("CIB_file")
     monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "embedded"))
     names = ("rundir", "client_bin", "config")
     parameters = "".join(f'<parameter name="{name}"><content type="string"/></parameter>' for name in names)
     agent = AGENT.format(real=Path(ra.__file__).parent / "agents/ocf/Stateful", parameters=parameters)
-    (tmp_path / "db.crm").write_text(CONFIGURATION.format(place=tmp_path))
-    site = Site(hashell, tmp_path)
-    site.set_server("node1", 10)
-    site.set_server("node2", 10)
+    (tmp_path / "db.crm").write_text(CONFIGURATION.format(place=tmp_path, first=first, second=second))
+    site = Site(hashell, tmp_path, nodes)
+    site.set_server(first, 10)
+    site.set_server(second, 10)
     try:
-        site.run("-w cluster start --embedded 2")
+        site.run("-w cluster start --embedded " + ("2 --remotes 1" if "remote1" in nodes else "2"))
         (tmp_path / "embedded/resource.d/site").mkdir(parents=True)
         for path, text in (("embedded/resource.d/site/redis", agent), ("cli", CLIENT)):
             write_atomically(tmp_path / path, text, mode=0o755)
@@ -124,13 +130,21 @@ def test_switchover_is_refused_from_a_link_failure_until_its_repair(site):
     assert site.list_primaries() == ["node2"]
 
 
+@pytest.mark.parametrize("site", [("node1", "node2"), ("node1", "remote1"), ("remote1", "node1")], indirect=True)
 def test_demotion_keeps_a_lacking_standby_from_its_promotion(site):
-    site.set_server("node1", 11)
+    first, second = site.nodes
+    site.set_server(first, 11)
     site.set_standby("on")
-    wait_until(lambda: site.list_current() == ["node1"])
+    wait_until(lambda: site.list_current() == [first])
     site.run("cluster wait_for_startup")
     assert site.list_primaries() == []
     assert site.list_states() == ["disconnected"]
 
     site.set_standby(None)
-    wait_until(lambda: site.list_primaries() == ["node1"])
+    wait_until(lambda: site.list_primaries() == [first] and site.list_states() == ["current", "behind"])
+    site.run(f"-y node standby {first}", ExitCode.REFUSED)
+
+    site.set_server(second, 11)
+    wait_until(lambda: second in site.list_current())
+    site.run(f"-w node standby {first}")
+    assert site.list_primaries() == [second]

@@ -55,7 +55,7 @@ def test_a_switchover_does_not_promote_a_standby_that_lacks_writes(start, fault,
 
 def test_without_the_check_of_the_demotion_that_switchover_loses_writes(start, monkeypatch):
     run = start()
-    monkeypatch.setitem(PROFILES, "redis", PROFILES["redis"]._replace(demotes_in_place=False))
+    monkeypatch.setitem(PROFILES, "redis", PROFILES["redis"]._replace(final_query=None))
     with pytest.raises(Violation, match="acknowledged writes"):
         switch_over_after(run, FAULTS[0])
 

@@ -96,5 +96,5 @@ _MARIADB = _MYSQL._replace(
 )
 PROFILES = {
     "mysql": _MYSQL._replace(check_level=10),
-    "mariadb": _MARIADB._replace(demotes_in_place=True, query=query_mariadb),
+    "mariadb": _MARIADB._replace(query=query_mariadb, final_query=query_mariadb),
 }

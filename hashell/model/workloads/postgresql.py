@@ -3,11 +3,13 @@
 import json
 import re
 from collections.abc import Generator, Iterator, Mapping
+from pathlib import PurePath
 from typing import Any
 
 from hashell.model.replica_state import Answer, Command, State
 from hashell.model.workloads.profile import Profile
 
+DEFAULT_PGDATA = "/var/lib/pgsql/data"
 _OFF = ("off", "false", "no", "0")
 _LIMITS = "max_connections max_worker_processes max_wal_senders max_prepared_transactions max_locks_per_transaction"
 _HARMFUL = {
@@ -23,6 +25,11 @@ _NAMES = f"""{_LIMITS} {" ".join(_HARMFUL)} synchronous_commit synchronous_stand
 # Reading pg_file_settings updates this session's pending_restart, so it comes first. PostgreSQL does not record when a
 # wait began, so an old statement counts as blocked only if it still waits after a pause.
 _WAITING = "pg_stat_activity WHERE wait_event = 'SyncRep' AND query_start < now() - interval '2 s'"
+_DIGEST = "left(encode(sha256(textsend({})), 'hex'), 12)"
+# Even the digest of a password could be guessed.
+_RULES = """string_agg((type, database, user_name, address, netmask, auth_method,
+    ARRAY(SELECT o FROM unnest(options) o WHERE o !~ '^\\w*(passwd|secret)'))::text, '' ORDER BY ordinality)"""
+_MAPS = r"regexp_replace(pg_read_file(current_setting('ident_file'), 0, 1 << 20, true), '#.*|\s', '', 'gn')"
 _SQL = rf"""SET jit = off;
 SELECT coalesce(json_agg(f), '[]') AS files FROM pg_file_settings f
   WHERE error !~ 'without restarting' AND NOT applied \gset
@@ -50,8 +57,8 @@ SELECT to_json(answer) FROM (SELECT NOT standby AS is_primary,
   ARRAY(SELECT concat('line ', sourceline, ' of ', sourcefile) FROM f
     WHERE NOT EXISTS (SELECT FROM s WHERE s.name = lower(f.name) AND pending_restart)
     UNION ALL SELECT concat('line ', line_number, ' of pg_hba.conf') FROM hba WHERE error IS NOT NULL) AS invalid,
-  (SELECT left(encode(sha256(textsend(string_agg((type, database, user_name, address, netmask, auth_method)::text, ''
-    ORDER BY ordinality))), 'hex'), 12) FROM hba WHERE (auth_method, database) <> ('reject', '{{replication}}')) AS hba,
+  (SELECT {_DIGEST.format(_RULES)} FROM hba WHERE (auth_method, database) <> ('reject', '{{replication}}')) AS hba,
+  {_DIGEST.format(_MAPS)} AS ident,
   ARRAY(SELECT slot_name FROM pg_replication_slots WHERE NOT temporary AND slot_name !~ '^pg_') AS slots,
   ARRAY(SELECT concat_ws(' in ', 'role ' || nullif(setrole, 0)::regrole, 'database ' || datname)
     FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) AS item
@@ -89,6 +96,18 @@ def query_pgsql(params: Mapping[str, str], node: str) -> Generator[Command, str,
     return _interpret(json.loads((yield build_psql(params, _SQL, is_paf=False))), params, node, is_paf=False)
 
 
+def query_stopped(params: Mapping[str, str], node: str) -> Generator[Command, str, Answer]:
+    """Return the position of the shutdown checkpoint, which follows every commit. pgsql demotes by stopping."""
+    program = str(PurePath(params.get("pgctl") or "/usr/bin/pg_ctl").with_name("pg_controldata"))
+    lines = yield Command((program, params.get("pgdata") or DEFAULT_PGDATA), params.get("pgdba") or "postgres")
+    control = dict(re.findall(r"(.+?): +(.*)", lines))
+    if control["Database cluster state"] != "shut down":
+        raise ValueError("it was not shut down cleanly")
+    high, low = control["Latest checkpoint location"].split("/")
+    # No history, because a standby that has stopped streaming may report an earlier timeline.
+    return Answer(State.DISCONNECTED, position=int(high, 16) << 32 | int(low, 16))
+
+
 def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_paf: bool) -> Answer:
     settings, is_primary = row["settings"], row["is_primary"]
     needed, names = _parse_standby_names(settings["synchronous_standby_names"])
@@ -110,7 +129,8 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
     limits = {name: (settings[name], row["pending"].get(name, "")) for name in _LIMITS.split()}
     # A node needs neither its own slot nor its own name, so both are added before the nodes are compared.
     slots = {*row["slots"], settings["primary_slot_name"]} - {""}
-    shared = {name: settings[name] for name in ("port", "wal_level", "ssl")} | {"pg_hba.conf": row["hba"] or ""}
+    shared = {name: settings[name] for name in ("port", "wal_level", "ssl")}
+    shared |= {"pg_hba.conf": row["hba"] or "", "pg_ident.conf": row["ident"] or ""}
     if is_paf or not params.get("replication_slot_name"):
         shared["replication slots"] = ", ".join(sorted(slots)) or "none"
     if is_paf:
@@ -188,7 +208,8 @@ def _check_synchrony(row: dict[str, Any], params: Mapping[str, str], node: str, 
 _SERVER = Profile("postgresql", ("postgresql",), port="5432", programs=("postgres", "postmaster", "postgresql"))
 PAF = _SERVER._replace(holds_crashed_instances=True, query=query_paf)
 PGSQL = _SERVER._replace(
-    address_parameter="master_ip", nodes_parameter="node_list", records_status=True, query=query_pgsql,
+    address_parameter="master_ip", nodes_parameter="node_list", records_status=True,
+    query=query_pgsql, final_query=query_stopped,
     bans_standbys=lambda given: given.get("rep_mode") == "sync" and len(given.get("node_list", "").split()) >= 3,
     has_write_timeout=lambda given, _: "sync" in given.possible("rep_mode"),
 )  # fmt: skip

@@ -38,5 +38,5 @@ class Profile(NamedTuple):
     #: Whether the primary waits for a lost replica for only a limited time, and then writes alone.
     has_write_timeout: Callable[[Attributes, bool], bool] = lambda parameters, is_promotable: False
     runs_standbys: bool = True  #: an unpromoted instance has a running server
-    demotes_in_place: bool = False  #: a demoted server keeps running, and its standbys may lack its last writes
     query: Query | None = None  #: asks the running server for its true state
+    final_query: Query | None = None  #: finds where a demoted server's log ends, if the agent does not compare that

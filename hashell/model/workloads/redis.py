@@ -62,6 +62,6 @@ def _explain_refusal(info: Mapping[str, str], config: Mapping[str, str]) -> str:
 _SERVICES = ("redis", "redis-server", "valkey", "valkey-server")
 PROFILES = {
     "redis": Profile(
-        "redis", _SERVICES, port="6379", programs=("redis-server", "redis"), demotes_in_place=True, query=query_redis
+        "redis", _SERVICES, port="6379", programs=("redis-server", "redis"), query=query_redis, final_query=query_redis
     )
 }

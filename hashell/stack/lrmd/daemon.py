@@ -10,7 +10,6 @@ import asyncio
 import logging
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.operation import OperationResult
 from hashell.ra.agent_class import AgentClass
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.ocf import OcfClass
@@ -22,7 +21,6 @@ from hashell.stack.fencing_lease.lease_guard import LeaseGuard
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.lrmd.fence_resources import FenceResources
 from hashell.stack.lrmd.fenced_peers import FencedPeers
-from hashell.stack.lrmd.replica_watch import ReplicaWatch
 
 log = logging.getLogger(__name__)
 
@@ -31,17 +29,10 @@ class ExecutorDaemon(ExecutorBase):
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "lrmd")
         self._fenced_peers = self.own(FencedPeers(settings, self._list_running))
-        self._replicas = self.own(ReplicaWatch(settings, self._is_registered))
 
     def run_agent(self, asked: RunAgent) -> None:
         super().run_agent(asked)
         self._fenced_peers.note_job(asked.job)
-
-    async def run_job(self, job: AgentJob) -> OperationResult:
-        return await self._replicas.run(job, super().run_job)
-
-    def _is_registered(self, resource: str) -> bool:
-        return self.core is not None and resource in self.core.resources
 
     def _list_running(self) -> list[AgentJob]:
         return self.core.list_running() if self.core is not None else []

@@ -6,11 +6,12 @@ import asyncio
 import logging
 import os
 import time
+from functools import partial
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.ra.agent_class import AgentClass
-from hashell.ra.agent_types import AgentId, AgentJob
+from hashell.ra.agent_types import AgentId
 from hashell.ra.orphans import AgentRecord
 from hashell.ra.registry import AgentRegistry, standard_classes
 from hashell.ra.secrets import secrets_folder
@@ -21,6 +22,7 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.effects import RunAlert
 from hashell.stack.lrmd.failure_watch import FailureWatch
+from hashell.stack.lrmd.replica_watch import ReplicaWatch
 from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.lrmd.state_machine import Executor
 from hashell.stack.lrmd.tool_activation import serve_tools
@@ -44,7 +46,9 @@ class ExecutorBase(Daemon[Executor]):
         classes = self.choose_classes(standard_classes(settings, record=self._record))
         self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
         watch = self.own(FailureWatch(settings, self._registry, self._suspect_failure))
-        self._runs = self.own(AgentRuns(settings, self._registry, watch, self.run_job, self._finished))
+        replicas = self.own(ReplicaWatch(settings, lambda name: self.core is not None and name in self.core.resources))
+        run_job = partial(replicas.run, run_agent=self._registry.run)
+        self._runs = self.own(AgentRuns(settings, self._registry, watch, run_job, self._finished))
         self.serve("lrmd", gate=Gate("lrmd"))
         self.actions |= {
             RunAgent: self.run_agent,
@@ -62,9 +66,6 @@ class ExecutorBase(Daemon[Executor]):
 
     def run_agent(self, asked: RunAgent) -> None:
         self._runs.start(asked)
-
-    async def run_job(self, job: AgentJob) -> OperationResult:
-        return await self._registry.run(job)
 
     async def start_core(self) -> Started[Executor]:
         self.settings.agent_dir.mkdir(parents=True, exist_ok=True)

@@ -73,7 +73,7 @@ class ReplicaReview:
     def __init__(self, node: str) -> None:
         self.node = node
         self._tracks: dict[str, _Track] = {}
-        self.position = 0  #: in the latest answer as a primary
+        self.position, self.is_synchronous = 0, False  #: in the latest answer as a primary
         #: For each standby, whether it is current. One that is missing keeps its place in the list, or lack of one.
         self.verdict: dict[str, bool] = {}
 
@@ -82,7 +82,7 @@ class ReplicaReview:
         former, self.verdict = self.verdict, {}
         if not answer.is_primary:
             return {}
-        self.position = answer.position or 0
+        self.position, self.is_synchronous = answer.position or 0, answer.is_synchronous
         standbys = {node: each for node, each in reports.items() if node != self.node and not each.answer.is_primary}
         runs = {self.node: ""} | {node: report.run for node, report in standbys.items()}
         kept = {node: track for node, track in self._tracks.items() if track.run == runs.get(node)}

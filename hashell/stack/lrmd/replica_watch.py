@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from hashell.lightclass import replace
 from hashell.model import replica_state
 from hashell.model.operation import OperationResult
-from hashell.model.replica_state import Answer, Query, Report, State
+from hashell.model.replica_state import REPORT_PREFIX, VERDICT_PREFIX, Answer, Query, Report, State
 from hashell.model.result_codes import OcfCode
 from hashell.model.text.typed_json import to_json
 from hashell.model.values.ids import base_name
@@ -92,17 +92,17 @@ class ReplicaWatch:
         is_up = job.action != "stop" and is_running(result)
         instance.is_promoted = is_up and (job.action == "promote" or result.rc in _PROMOTED_CODES)
         instance.is_running = instance.is_promoted or (is_up and profile.runs_standbys)
-        if job.action == "demote" and was_promoted and is_up and profile.demotes_in_place:
-            instance.final = await self._compare_standbys(name, instance, former)
+        if job.action == "demote" and was_promoted and is_up and profile.final_query and not former.is_synchronous:
+            instance.final = await self._compare_standbys(name, profile.final_query, job, former)
             with contextlib.suppress(IpcError, TimeoutError):
-                await self._publish(replica_state.VERDICT_PREFIX + name, instance.final or replica_state.NO_VERDICT)
+                await self._publish(node, VERDICT_PREFIX + name, instance.final or replica_state.NO_VERDICT)
             return replace(result, reason=instance.final)
         return result
 
-    async def _compare_standbys(self, name: str, instance: _Instance, former: ReplicaReview) -> str:
+    async def _compare_standbys(self, name: str, query: Query, job: AgentJob, former: ReplicaReview) -> str:
         """Return the final verdict of a demoted server, or "" if that has restarted and lost its last writes."""
         for _ in range(_ATTEMPTS):
-            goal = await ask_server(instance.query, instance.job, former.node, self._secrets)
+            goal = await ask_server(query, job, former.node, self._secrets)
             if goal.position is not None and goal.position < former.position:
                 return ""
             with contextlib.suppress(IpcError, TimeoutError):
@@ -120,7 +120,7 @@ class ReplicaWatch:
         requests: tuple[str, ...] = ()
         registered_at = time.monotonic()
         while time.monotonic() < registered_at + _LINGER:
-            with contextlib.suppress(IpcError, TimeoutError):  # the attribute manager is restarting
+            with contextlib.suppress(IpcError, TimeoutError):  # the attribute manager or its proxy is restarting
                 values = await self._attrd.query(replica_state.REQUEST_ATTRIBUTE) or {}
                 former, requests = requests, tuple(filter(None, values.values()))
                 if requests != former or time.monotonic() >= instance.due:
@@ -130,8 +130,8 @@ class ReplicaWatch:
                 registered_at = time.monotonic()
         del self._instances[name]
         with contextlib.suppress(IpcError, TimeoutError):
-            await self._publish(replica_state.REPORT_PREFIX + name, None, is_private=True)
-            await self._publish(replica_state.VERDICT_PREFIX + name, None)
+            await self._publish(instance.review.node, REPORT_PREFIX + name, None, is_private=True)
+            await self._publish(instance.review.node, VERDICT_PREFIX + name, None)
 
     async def _report(self, name: str, instance: _Instance, requests: tuple[str, ...]) -> None:
         instance.due = time.monotonic() + INTERVAL
@@ -152,16 +152,16 @@ class ReplicaWatch:
             if not is_current and former.get(standby, True):
                 log.warning("the replica of %s on %s is not current: %s", name, standby, findings[standby].cause)
         value = answer and json.dumps(to_json(Report(answer, run, requests, findings)), separators=(",", ":"))
-        await self._publish(replica_state.REPORT_PREFIX + name, value, is_private=True)
+        await self._publish(node, REPORT_PREFIX + name, value, is_private=True)
         has_successor = any(report.answer.is_primary for other, report in reports.items() if other != node)
         if has_successor or (instance.is_promoted and not instance.change):
             instance.final = ""
         verdict = instance.final or replica_state.format_verdict(review.verdict)
-        await self._publish(replica_state.VERDICT_PREFIX + name, verdict)
+        await self._publish(node, VERDICT_PREFIX + name, verdict)
         if node in reports and reports[node].run != run and reports[node].answer.state is State.CURRENT:
             await request_answers(self._attrd)  # the primary must not vouch for the next run
 
-    async def _publish(self, attribute: str, value: str | None, *, is_private: bool = False) -> None:
+    async def _publish(self, node: str, attribute: str, value: str | None, *, is_private: bool = False) -> None:
         """Set an attribute unless it has that value. Asking each time repairs it after the manager's restart."""
-        if next(iter((await self._attrd.query(attribute, "localhost") or {}).values()), None) != value:
+        if next(iter((await self._attrd.query(attribute, node) or {}).values()), None) != value:
             await self._attrd.update(attribute, value, private=is_private)

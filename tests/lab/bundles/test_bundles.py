@@ -5,11 +5,13 @@ In every test one instance is promoted, and no cluster node is fenced for a cont
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 
 import pytest
 
+from hashell.model.exit_codes import ExitCode
 from tests.lab.bundles import containers
 from tests.lab.harness import extras, peerlab
 from tests.lab.harness.fencing import FencedLab, mon
@@ -161,7 +163,18 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
     assert ask(first, "set", "colour", "red") == "OK"
     other = "1" if first == "0" else "0"
     wait_for("a copy", lambda: ask(other, "get", "colour") == "red")
-    host = cluster.replicas()[first][1]
+    host, standby = (cluster.replicas()[replica][1] for replica in (first, other))
+
+    def list_states() -> list[str]:
+        status = json.loads(alive.run("hashell", "status", "--output-as=json").stdout)
+        return [each["state"] for each in status["replicas"]]
+
+    wait_for("two current servers", lambda: list_states() == ["current", "current"])
+    standby.run("pkill", "-STOP", "-x", "redis-server", check=True)
+    refusal = alive.run("hashell", "-y", "node", "standby", host.name, timeout=120)
+    standby.run("pkill", "-CONT", "-x", "redis-server", check=True)
+    assert refusal.returncode == ExitCode.REFUSED, refusal
+    wait_for("two current servers", lambda: list_states() == ["current", "current"])
     host.run("podman", "kill", "-s", "KILL", f"database-podman-{first}", check=True)
     leader = wait_for("one promoted again", lambda: ask(first, "ping") and cluster.promoted(), 300)
     wait_for("it can be written", lambda: ask(leader, "set", "size", "small") == "OK")

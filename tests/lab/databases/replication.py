@@ -25,8 +25,8 @@ from tests.lab.harness.website import run
 #: From this time after a fault, the status must show it and a health check must fail.
 _ALARM_SECONDS = 15
 #: Longer than the agents need to offer a replica for promotion.
-_ELECTION_SECONDS = 8
-_TOOLS = "/usr/lib/hashell/lib/python3*/site-packages/hashell/agenttools/bin"
+ELECTION_SECONDS = 8
+TOOLS = "/usr/lib/hashell/lib/python3*/site-packages/hashell/agenttools/bin"
 _REDIS_PID = "$(cat /run/redis/redis-server.pid)"
 _REPLAY = tuple(f"runuser -u postgres -- psql -c 'SELECT pg_wal_replay_{verb}()'" for verb in ("pause", "resume"))
 #: The agent's next monitor would undo `STOP SLAVE SQL_THREAD`.
@@ -45,6 +45,19 @@ _PAUSES = {
 ReplicationFault = Callable[[], AbstractContextManager[None]]
 
 
+@contextmanager
+def cut_link(primary: Host, replica: Host, port: int) -> Iterator[None]:
+    """Drop the packets of the database's port between the primary and a replica, without a reset."""
+    rules = {replica: f"dport {port}", primary: f"sport {port} to {admin.addresses(replica.number)[0]}"}
+    for host, rule in rules.items():
+        host.run("sh", "-c", f"ip rule add ipproto tcp {rule} blackhole", check=True)
+    try:
+        yield
+    finally:
+        for host, rule in rules.items():
+            host.run("sh", "-c", f"ip rule del ipproto tcp {rule} blackhole", check=True)
+
+
 class ReplicationScenario(Scenario):
     """A database whose nodes stay in contact while one replica stops following the primary."""
 
@@ -53,19 +66,8 @@ class ReplicationScenario(Scenario):
         """The target of the faults and of a switchover."""
         return self._cluster.list_others(self._primary)[0]
 
-    @contextmanager
-    def cut_link(self) -> Iterator[None]:
-        """Drop the packets of the database's port between the primary and the replica, without a reset."""
-        port = self._store.port
-        target = admin.addresses(self.replica.number)[0]
-        rules = {self.replica: f"dport {port}", self._primary: f"sport {port} to {target}"}
-        for host, rule in rules.items():
-            host.run("sh", "-c", f"ip rule add ipproto tcp {rule} blackhole", check=True)
-        try:
-            yield
-        finally:
-            for host, rule in rules.items():
-                host.run("sh", "-c", f"ip rule del ipproto tcp {rule} blackhole", check=True)
+    def cut_link(self) -> AbstractContextManager[None]:
+        return cut_link(self._primary, self.replica, self._store.port)
 
     @contextmanager
     def pause_replica(self) -> Iterator[None]:
@@ -135,10 +137,10 @@ class ReplicationScenario(Scenario):
         with self.cut_link():
             began = time.monotonic()
             wait_for("a write that the replica lacks", lambda: self._list_writes(began), 5, 0.05)
-            primary.run("sh", "-c", f"{_TOOLS}/crm_standby --node {primary.name} --update on --force", check=True)
+            primary.run("sh", "-c", f"{TOOLS}/crm_standby --node {primary.name} --update on --force", check=True)
             wait_for("the stop of the primary", lambda: "stop" in _list_changes(events, primary), 150, 1)
             _print_time("the primary has stopped", began)
-            time.sleep(_ELECTION_SECONDS)
+            time.sleep(ELECTION_SECONDS)
             print(run(replica, "status"), flush=True)
             assert "promote" not in _list_changes(events, replica)
             assert not self._are_promotable([replica.name])

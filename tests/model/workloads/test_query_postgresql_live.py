@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from hashell.model.replica_state import Answer, State, describe_gap
-from hashell.model.workloads.postgresql import build_psql, query_paf, query_pgsql
+from hashell.model.workloads.postgresql import build_psql, query_paf, query_pgsql, query_stopped
 from tests.model.workloads.queries import drive, execute
 from tests.support.patience import wait_until
 from tests.workloads.paf import conftest as servers
@@ -155,3 +155,35 @@ def test_delayed_replay_has_no_applied_position(pair: Pair) -> None:
         lambda: pair.run("primary", "INSERT INTO public.rows VALUES ('late')") or pair.ask("node").applied is None
     )
     assert pair.is_level()
+
+
+def test_user_maps_and_their_options_are_compared_without_passwords(pair: Pair) -> None:
+    def list_changes(file: str, line: str) -> set[str]:
+        before = pair.ask("primary").shared
+        pair.append("primary", file, line)
+        return {name for name, _ in pair.ask("primary").shared.items() - before.items()}
+
+    assert list_changes("pg_ident.conf", "  # a comment") == set()
+    assert list_changes("pg_ident.conf", "admins root postgres") == {"pg_ident.conf"}
+    rules = pair.instances["primary"].datadir / "pg_hba.conf"
+    original, digests = rules.read_text(), []
+    for options in ("ldapport=389 ldapbindpasswd=a", "ldapport=389 ldapbindpasswd=b", "ldapport=636 ldapbindpasswd=b"):
+        rules.write_text(f"{original}host all all 192.0.2.0/24 ldap ldapserver=localhost ldapbasedn=x {options}\n")
+        digests.append(pair.ask("primary").shared["pg_hba.conf"])
+    assert digests[0] == digests[1] != digests[2]
+
+
+@pytest.mark.parametrize("is_connected", [True, False])
+def test_stopped_primary_is_compared_by_its_shutdown_checkpoint(pair: Pair, is_connected: bool) -> None:
+    primary = pair.instances["primary"]
+    pair.set("primary", "synchronous_standby_names", "")
+    if not is_connected:
+        pair.set("node", "primary_conninfo", "")
+        wait_until(lambda: pair.ask("node").state is State.DISCONNECTED, "a disconnected standby")
+    pair.run("primary", "INSERT INTO public.rows VALUES ('last')")
+    params = {"pgctl": f"{servers.BINDIR}/pg_ctl", "pgdata": str(primary.datadir)}
+    with pytest.raises(ValueError, match="cleanly"):
+        drive(query_stopped, params, "primary", execute)
+    pair.site.stop(primary)
+    goal = drive(query_stopped, params, "primary", execute)
+    assert bool(describe_gap(goal, pair.ask("node"))) != is_connected

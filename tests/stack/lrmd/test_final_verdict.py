@@ -23,9 +23,13 @@ PARAMS = {"CRM_meta_on_node": "node1", "CRM_meta_promoted_max": "1"}
         ("redis", OcfCode.OK, 10, {}),
         ("redis", OcfCode.FAILED_PROMOTED, 10, {}),
         ("pgsqlms", OcfCode.PROMOTED, 10, {}),
+        ("pgsql", OcfCode.PROMOTED, 10, {"node2": False}),
+        ("pgsql sync", OcfCode.PROMOTED, None, {}),  # its standby has every acknowledged commit
     ],
 )
 async def test_only_an_intact_primary_condemns_its_standbys(monkeypatch, tmp_path, agent, monitor, position, verdict):
+    agent, _, mode = agent.partition(" ")
+
     async def ask(*_):
         return Answer(State.DISCONNECTED, position=position)
 
@@ -40,7 +44,8 @@ async def test_only_an_intact_primary_condemns_its_standbys(monkeypatch, tmp_pat
     watch = replica_watch.ReplicaWatch(NodeSettings(ipc_prefix=f"{tmp_path.name}-absent-"), lambda _: True)
     try:
         await run("monitor", monitor)
-        watch._instances["db"].review.judge(Answer(State.CURRENT, is_primary=True, position=10), {}, 0.0)
+        answer = Answer(State.CURRENT, is_primary=True, position=10, is_synchronous=mode == "sync")
+        watch._instances["db"].review.judge(answer, {}, 0.0)
         result = await run("demote", OcfCode.OK)
     finally:
         await watch.close()

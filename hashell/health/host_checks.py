@@ -17,6 +17,7 @@ from hashell.grammar.checks.value_types import is_address
 from hashell.health.requirements import Requirement, Requirements, list_daemon_requirements, list_storage_requirements
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
+from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.status.dashboard.problem import abbreviate_names
@@ -109,7 +110,10 @@ def _list_requirements(context: Context, node: str, host: Host) -> Iterator[Requ
             if agent.type == "Filesystem":
                 yield from list_mount_requirements(id, node, parameters)
             elif context.has_real_hosts and (list_needs := FAILOVER_NEEDS.get(profile_of(agent))):
-                for need in list_needs(parameters, (peer for peer in context.list_online("member") if peer != node)):
+                peers = (peer for peer in context.list_online("member", "remote") if peer != node)
+                every = map(context.query.parameters, context.query.primitives())
+                addresses = {each[name] for each in every for name in ADDRESSES.values() if name in each}
+                for need in list_needs(parameters, peers, sorted(addresses)):
                     message = f"{id} on {node} is not ready for a failover: it lacks {need.name}"
                     yield Requirement(need.test, Check(need.check, State.PROBLEM, message, need.advice, node, id))
     if not context.settings.embedded:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from math import ceil
 
 from hashell.client.fencing.duration import read_fencing_duration
@@ -10,7 +11,7 @@ from hashell.client.host import Host
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.timing_checks import NodeTiming, UnsafeTiming
-from hashell.model.workloads.postgresql import PAF
+from hashell.model.workloads.postgresql import PAF, PGSQL
 from hashell.settings import NodeSettings
 from hashell.workloads import drbd, libvirt, mariadb, postgresql
 from hashell.workloads.needs import Primary, WriteTimeout, find_primaries
@@ -18,7 +19,8 @@ from hashell.workloads.needs import Primary, WriteTimeout, find_primaries
 _HOST_TIMEOUT = 10.0
 _READERS = {"drbd": drbd.read_timeouts, "mariadb": mariadb.read_timeouts, "postgresql": postgresql.read_timeouts}
 NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}  #: by workload, like the readers
-FAILOVER_NEEDS = {PAF: postgresql.list_failover_needs}  #: of a running instance, by profile
+#: What a running instance needs, by profile.
+FAILOVER_NEEDS = {each: partial(postgresql.list_failover_needs, is_paf=each is PAF) for each in (PAF, PGSQL)}
 
 
 def check_write_timeout(subject: str, timeout: WriteTimeout, fencing_time: float) -> UnsafeTiming | None:

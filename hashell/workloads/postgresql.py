@@ -14,10 +14,9 @@ from shlex import join, quote
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
-from hashell.model.workloads.postgresql import build_psql
+from hashell.model.workloads.postgresql import DEFAULT_PGDATA, build_psql
 from hashell.workloads.needs import Need, WriteTimeout
 
-_DEFAULT_PGDATA = "/var/lib/pgsql/data"
 _MAX_INCLUDE_DEPTH = 10
 _LINE = re.compile(r"\s*+(?:([\w.]++)\s*+=?+\s*+(?:'((?:[^'\\]|\\.|'')*+)'|([^\s#']++)))?\s*(?:#.*)?")
 _ARGUMENT = re.compile(r"""(?:-c\s*|--)["']?([\w-]+)=[\\"']*([^\s\\"']+)""")
@@ -37,23 +36,48 @@ _LOGIN = r"""SELECT count(*) > 0 AS applies, min(concat_ws(' ', setting, 'hostad
 _PRIMARY = "SELECT NULL::inet WHERE pg_is_in_recovery()"
 _STANDBY = """SELECT client_addr FROM pg_stat_replication WHERE application_name = '{}' AND client_addr IS NOT NULL
   AND current_setting('listen_addresses') = '*'"""
+_HOST = r"SELECT substring(current_setting('primary_conninfo') FROM '\mhost *= *''?([\w.:-]+)(?:[ '']|$)')"
+# A name in DNS may be one that the cluster updates, unless it is this host's.
+_OWN_ADDRESS = """h=$({host}); own=$(hostname -s); test "${{h%%.*}}" = "$own" && echo "$h" && exit 1
+for a in $(getent -s files ahosts "$h" | cut -d' ' -f1); do getent -s files ahosts {moving} | grep -q "^$a " && continue
+ip -o address show to "$a" scope global | grep -q . && echo "$h" && exit 1; done; true"""
+# A promotion asks the archive for the history files of timelines that do not exist yet.
+_RESTORED, _RESTORE_SECONDS = "pg_wal/hashell-test", 8
+_RESTORE = f"""SELECT replace(replace(replace(setting, '%f', 'FFFFFFFF.history'), '%p', '{_RESTORED}'),
+  '%r', repeat('0', 24)) FROM pg_settings WHERE name = 'restore_command'"""
 
 
-def list_failover_needs(params: Mapping[str, str], peers: Iterable[str]) -> Iterator[Need]:
-    """Yield tests of what a running server of PAF needs only after a failover: new logins, and its data directory.
+def list_failover_needs(
+    params: Mapping[str, str], peers: Iterable[str], addresses: Iterable[str], *, is_paf: bool
+) -> Iterator[Need]:
+    """Yield tests of what a running replica needs only after a failover. `addresses` are the cluster's virtual IPs.
 
     An established connection outlasts a changed password, access rule or firewall. Each standby therefore logs in to
     the primary again, and the primary to each standby.
     """
+    if not is_paf and params.get("rep_mode", "none") == "none":
+        return
+    psql = build_psql(params, "", is_paf=is_paf)
+    user, env = psql.user or "", (f"{name}={value}" for name, value in psql.env.items() if name != "PGPASSWORD")
+    client = f"runuser -u {join((user, '--', 'env', *env, *psql.argv))}"
+    password = f"export PGPASSWORD={quote(psql.env['PGPASSWORD'])}; " if "PGPASSWORD" in psql.env else ""
+
+    def ask(sql: str) -> str:
+        return f"cd /; {password}printf %s {quote(sql)} | {client}"
+
     logins = {"the primary": _PRIMARY} | {peer: _STANDBY.format(peer.replace("'", "''")) for peer in peers}
     for peer, source in logins.items():
-        psql = build_psql(params, _LOGIN.format(source), is_paf=True)
-        user, env = psql.user or "", (f"{name}={value}" for name, value in psql.env.items())
-        run = f"cd /; printf %s {quote(psql.stdin or '')} | runuser -u {join((user, '--', 'env', *env, *psql.argv))}"
-        advice = "check the role, its password in .pgpass, pg_hba.conf and the firewall"
         # psql exits with 2 if the local server does not answer, which the status reports.
-        yield Need("promotion", f"{run} 2>&1; test $? != 3", f"a working replication login to {peer}", advice)
-    data = params.get("datadir") or params.get("pgdata") or _DEFAULT_PGDATA
+        test = f"{ask(_LOGIN.format(source))} 2>&1; test $? != 3"
+        advice = "check the role, its password in .pgpass, pg_hba.conf and the firewall"
+        yield Need("promotion", test, f"a working replication login to {peer}", advice)
+    test = _OWN_ADDRESS.format(host=ask(_HOST), moving=join(("localhost", *addresses)))
+    yield Need("promotion", test, "a primary_conninfo that follows the primary", "set its host to the virtual IP")
+    data = params.get("datadir") or params.get("pgdata") or DEFAULT_PGDATA
+    # PostgreSQL ends its recovery for an exit status above 125, and `timeout` exits with 124.
+    restore = f"runuser -u {quote(user)} -- timeout -k 1 {_RESTORE_SECONDS} sh >/dev/null 2>&1"
+    test = f"{ask(_RESTORE)} | (cd {quote(data)} && {restore}); s=$?; rm -f {quote(data)}/{_RESTORED}; test $s -lt 124"
+    yield Need("promotion", test, f"a restore_command that runs, and ends within {_RESTORE_SECONDS} s", "repair it")
     find = f"cd {quote(data)} && ! runuser -u {quote(user)} -- find -H . pg_wal global/pg_control -maxdepth 0"
     test = f"{find} '(' ! -writable -o -name . -perm /027 ')' -printf '%p: mode %m, owner %u;\\n' 2>&1 | grep ."
     yield Need("promotion", test, f"the right permissions in {data}", f"give it to {user}, with mode 700")
@@ -87,7 +111,7 @@ def read_timeouts(host: Host, params: Mapping[str, str]) -> list[WriteTimeout]:
 
 def _read_settings(host: Host, params: Mapping[str, str]) -> dict[str, str]:
     """Return the server's settings from its files, its command line and the standby's connection options."""
-    pgdata = Path(params.get("pgdata") or _DEFAULT_PGDATA)
+    pgdata = Path(params.get("pgdata") or DEFAULT_PGDATA)
     options = " ".join(params.get(name, "") for name in ("ctl_opt", "start_opt", "primary_conninfo_opt"))
     arguments = {name.lower().replace("-", "_"): value for name, value in _ARGUMENT.findall(options)}
     config = arguments.get("config_file") or params.get("config") or "postgresql.conf"

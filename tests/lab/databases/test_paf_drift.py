@@ -99,6 +99,19 @@ HARMFUL = {
         "alter 'RESET primary_conninfo'",
         "host in primary_conninfo",
     ),
+    "own_address_everywhere": Drift(
+        ALL,
+        f"alter \"SET primary_conninfo = '$(sql 'SHOW primary_conninfo' | sed s/{VIRTUAL_IP}/$primary/)'\"",
+        "alter 'RESET primary_conninfo'",
+        "primary_conninfo that follows the primary",
+    ),
+    "hanging_archive": change_setting(STANDBY, "restore_command", "sleep 20; false")._replace(observer=STANDBY),
+    "user_map": Drift(
+        PRIMARY,
+        "save $etc/pg_ident.conf; echo 'admins root postgres' >>$etc/pg_ident.conf; reload",
+        "restore $etc/pg_ident.conf",
+        "pg_ident.conf differs",
+    ),
     "no_signal_file": Drift(
         STANDBY, "mv $data/standby.signal /root", "mv /root/standby.signal $data", "standby.signal"
     ),

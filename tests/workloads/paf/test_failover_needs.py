@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import shutil
+import socket
+
+import pytest
 
 from hashell.client.host import Host
 from hashell.health.host_checks import evaluate
@@ -15,9 +18,10 @@ from tests.support.patience import wait_until
 from tests.workloads.paf.conftest import Site
 
 
-def list_lacking(instance: Instance) -> list[str]:
+def list_lacking(instance: Instance, *addresses: str) -> list[str]:
     params = {"bindir": instance.bindir, "datadir": instance.datadir, "pghost": instance.host, "pgport": instance.port}
-    needs = list_failover_needs({name: str(value) for name, value in params.items()}, ["node", "it's"])
+    values = {name: str(value) for name, value in params.items()}
+    needs = list_failover_needs(values, ["node", "it's"], addresses, is_paf=True)
     tests = [Requirement(need.test, Check(need.check, State.PROBLEM, need.name)) for need in needs]
     checks = evaluate(Host("node1", NodeSettings(), local=True), tests)
     return [check.message for check in checks if check.state is not State.OK]
@@ -49,3 +53,32 @@ def test_data_directory_must_be_private_writable_and_not_full(site: Site) -> Non
     assert "mode 755" in permissions
     assert "pg_wal: mode 700, owner root" in permissions
     assert "free space" in space
+
+
+def set_setting(site: Site, instance: Instance, name: str, value: str) -> None:
+    site.query(instance, f"ALTER SYSTEM SET {name} = '{value}'")
+    site.query(instance, "SELECT pg_reload_conf()")
+    wait_until(lambda: site.query(instance, f"SHOW {name}") == value.split())
+
+
+def test_primary_must_not_be_followed_by_its_own_name(site: Site) -> None:
+    set_setting(site, site.primary, "primary_conninfo", f"host={socket.gethostname()} application_name=primary")
+    (message,) = list_lacking(site.primary)
+    assert "primary_conninfo" in message
+    set_setting(site, site.primary, "primary_conninfo", "host=127.0.0.1")  # such as a local proxy
+    assert list_lacking(site.primary) == []
+
+
+@pytest.mark.parametrize(
+    ("command", "works"),
+    [("cp /archive/%f %p", True), ("true >%p", True), ("no-such-program %f", False), ("sleep 60", False)],
+)
+def test_restore_command_must_let_a_promotion_finish(site: Site, monkeypatch, command: str, works: bool) -> None:
+    monkeypatch.setattr("hashell.workloads.postgresql._RESTORE_SECONDS", 8 if works else 1)
+    set_setting(site, site.primary, "restore_command", command)
+    assert ["restore_command" in message for message in list_lacking(site.primary)] == ([] if works else [True])
+    assert not list(site.primary.datadir.glob("pg_wal/hashell*"))
+
+
+def test_pgsql_on_shared_storage_has_no_such_needs() -> None:
+    assert not list(list_failover_needs({}, ["node2"], [], is_paf=False))

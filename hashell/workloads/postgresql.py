@@ -30,6 +30,7 @@ _LOGIN = r"""SELECT count(*) > 0 AS applies, min(concat_ws(' ', setting, 'hostad
   'replication=true application_name=hashell connect_timeout=3')) AS target FROM pg_settings, ({}) peer (address)
   WHERE name = 'primary_conninfo' AND setting ~ '=' AND setting !~ '://' \gset
 \if :applies
+\setenv PGPASSWORD
 \connect -reuse-previous=off :target
 \endif
 """

@@ -29,15 +29,19 @@ _DIGEST = "left(encode(sha256(textsend({})), 'hex'), 12)"
 # Even the digest of a password could be guessed.
 _RULES = """string_agg((type, database, user_name, address, netmask, auth_method,
     ARRAY(SELECT o FROM unnest(options) o WHERE o !~ '^\\w*(passwd|secret)'))::text, '' ORDER BY ordinality)"""
-_MAPS = r"regexp_replace(pg_read_file(current_setting('ident_file'), 0, 1 << 20, true), '#.*|\s', '', 'gn')"
-_SQL = rf"""SET jit = off;
+_MAPS = r"regexp_replace(encode(pg_read_binary_file(current_setting('ident_file')), 'escape'), '#.*|\s', '', 'gn')"
+_SQL = rf"""SET jit = off; -- A server also runs without a readable pg_ident.conf.
+\set ident ''
+\set ON_ERROR_STOP off
+SELECT {_DIGEST.format(_MAPS)} AS ident FROM pg_stat_file(current_setting('ident_file'), true) WHERE size > 0 \gset
+\set ON_ERROR_STOP on
 SELECT coalesce(json_agg(f), '[]') AS files FROM pg_file_settings f
   WHERE error !~ 'without restarting' AND NOT applied \gset
 SELECT ARRAY(SELECT pid FROM {_WAITING}) AS waiting \gset
 SELECT pg_sleep(0.3) WHERE :'waiting' <> '{{}}';
 WITH s AS (SELECT * FROM pg_settings), hba AS (SELECT * FROM pg_hba_file_rules() WITH ORDINALITY),
   f AS (SELECT * FROM json_populate_recordset(NULL::pg_file_settings, :'files'))
-SELECT to_json(answer) FROM (SELECT NOT standby AS is_primary,
+SELECT to_json(answer) FROM (SELECT NOT standby AS is_primary, :'ident' AS ident,
   CASE WHEN standby THEN pg_is_wal_replay_paused() END AS is_paused,
   CASE WHEN standby THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
     ELSE pg_current_wal_flush_lsn() END - '0/0' AS position, pg_last_wal_replay_lsn() - '0/0' AS applied,
@@ -58,7 +62,6 @@ SELECT to_json(answer) FROM (SELECT NOT standby AS is_primary,
     WHERE NOT EXISTS (SELECT FROM s WHERE s.name = lower(f.name) AND pending_restart)
     UNION ALL SELECT concat('line ', line_number, ' of pg_hba.conf') FROM hba WHERE error IS NOT NULL) AS invalid,
   (SELECT {_DIGEST.format(_RULES)} FROM hba WHERE (auth_method, database) <> ('reject', '{{replication}}')) AS hba,
-  {_DIGEST.format(_MAPS)} AS ident,
   ARRAY(SELECT slot_name FROM pg_replication_slots WHERE NOT temporary AND slot_name !~ '^pg_') AS slots,
   ARRAY(SELECT concat_ws(' in ', 'role ' || nullif(setrole, 0)::regrole, 'database ' || datname)
     FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) AS item
@@ -101,9 +104,8 @@ def query_stopped(params: Mapping[str, str], node: str) -> Generator[Command, st
     program = str(PurePath(params.get("pgctl") or "/usr/bin/pg_ctl").with_name("pg_controldata"))
     lines = yield Command((program, params.get("pgdata") or DEFAULT_PGDATA), params.get("pgdba") or "postgres")
     control = dict(re.findall(r"(.+?): +(.*)", lines))
-    if control["Database cluster state"] != "shut down":
-        raise ValueError("it was not shut down cleanly")
-    high, low = control["Latest checkpoint location"].split("/")
+    is_clean = control["Database cluster state"] == "shut down"  # a crash condemns no standby
+    high, low = control["Latest checkpoint location"].split("/") if is_clean else ("0", "0")
     # No history, because a standby that has stopped streaming may report an earlier timeline.
     return Answer(State.DISCONNECTED, position=int(high, 16) << 32 | int(low, 16))
 
@@ -130,7 +132,7 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
     # A node needs neither its own slot nor its own name, so both are added before the nodes are compared.
     slots = {*row["slots"], settings["primary_slot_name"]} - {""}
     shared = {name: settings[name] for name in ("port", "wal_level", "ssl")}
-    shared |= {"pg_hba.conf": row["hba"] or "", "pg_ident.conf": row["ident"] or ""}
+    shared |= {"pg_hba.conf": row["hba"] or "", "pg_ident.conf": row["ident"]}
     if is_paf or not params.get("replication_slot_name"):
         shared["replication slots"] = ", ".join(sorted(slots)) or "none"
     if is_paf:

@@ -8,7 +8,7 @@ import json
 import logging
 import os
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, field
 
 from hashell.lightclass import replace
@@ -34,7 +34,9 @@ log = logging.getLogger(__name__)
 
 _CHANGES = ("start", "stop", "promote", "demote")
 _PROMOTED_CODES = (OcfCode.PROMOTED, OcfCode.DEGRADED_PROMOTED)
-_ATTEMPTS = 4  # of a comparison, between which the attribute manager can restart
+_ATTEMPTS = 4  # to get a demoted server's answer
+#: Seconds for which a comparison outlasts an outage of the attribute manager. The DC waits `cluster-delay` longer.
+_OUTAGE = 45.0
 #: Seconds for which an instance outlasts its registration, which a refresh ends for a moment.
 _LINGER = 60.0
 
@@ -94,19 +96,22 @@ class ReplicaWatch:
         instance.is_running = instance.is_promoted or (is_up and profile.runs_standbys)
         if job.action == "demote" and was_promoted and is_up and profile.final_query and not former.is_synchronous:
             instance.final = await self._compare_standbys(name, profile.final_query, job, former)
-            with contextlib.suppress(IpcError, TimeoutError):
+            async with self._tolerate_outage():
                 await self._publish(node, VERDICT_PREFIX + name, instance.final or replica_state.NO_VERDICT)
             return replace(result, reason=instance.final)
         return result
 
     async def _compare_standbys(self, name: str, query: Query, job: AgentJob, former: ReplicaReview) -> str:
-        """Return the final verdict of a demoted server, or "" if that has restarted and lost its last writes."""
-        for _ in range(_ATTEMPTS):
+        """Return the final verdict of a demoted server, or "" if that has crashed or lost its last writes."""
+        failures, deadline = 0, time.monotonic() + _OUTAGE
+        while failures < _ATTEMPTS and time.monotonic() < deadline:
             goal = await ask_server(query, job, former.node, self._secrets)
-            if goal.position is not None and goal.position < former.position:
+            if goal.position is None:
+                failures += 1
+            elif goal.position < former.position:
                 return ""
-            with contextlib.suppress(IpcError, TimeoutError):
-                if goal.position is not None:
+            else:
+                async with self._tolerate_outage():
                     nodes = {*await read_reports(self._attrd, name), *former.verdict} - {former.node}
                     standbys = [node for node in sorted(nodes) if former.verdict.get(node, True)]
                     answers = await await_answers(self._attrd, name, standbys, goal)
@@ -120,7 +125,7 @@ class ReplicaWatch:
         requests: tuple[str, ...] = ()
         registered_at = time.monotonic()
         while time.monotonic() < registered_at + _LINGER:
-            with contextlib.suppress(IpcError, TimeoutError):  # the attribute manager or its proxy is restarting
+            async with self._tolerate_outage():
                 values = await self._attrd.query(replica_state.REQUEST_ATTRIBUTE) or {}
                 former, requests = requests, tuple(filter(None, values.values()))
                 if requests != former or time.monotonic() >= instance.due:
@@ -129,7 +134,7 @@ class ReplicaWatch:
             if self._is_registered(instance.job.resource):
                 registered_at = time.monotonic()
         del self._instances[name]
-        with contextlib.suppress(IpcError, TimeoutError):
+        async with self._tolerate_outage():
             await self._publish(instance.review.node, REPORT_PREFIX + name, None, is_private=True)
             await self._publish(instance.review.node, VERDICT_PREFIX + name, None)
 
@@ -160,6 +165,14 @@ class ReplicaWatch:
         await self._publish(node, VERDICT_PREFIX + name, verdict)
         if node in reports and reports[node].run != run and reports[node].answer.state is State.CURRENT:
             await request_answers(self._attrd)  # the primary must not vouch for the next run
+
+    @contextlib.asynccontextmanager
+    async def _tolerate_outage(self) -> AsyncIterator[None]:
+        """End a block early if the attribute manager restarts, or a remote node's connection host is lost."""
+        try:
+            yield
+        except (IpcError, TimeoutError):
+            await self._attrd.close()  # only a new session goes through the new connection host
 
     async def _publish(self, node: str, attribute: str, value: str | None, *, is_private: bool = False) -> None:
         """Set an attribute unless it has that value. Asking each time repairs it after the manager's restart."""

@@ -26,15 +26,17 @@ pytestmark = [pytest.mark.usefixtures("lab"), pytest.mark.timeout(1200)]
 
 
 class RemoteCluster(Cluster):
-    """One member, and a remote node that runs hashell-remoted."""
+    """Two members. The second host is a remote node that runs hashell-remoted, and the third holds its connection."""
 
     def _form(self, token: int | None) -> None:
-        member, remote = self.hosts
-        run(member, "cluster", "init", "-y", "-n", "db", "-i", admin.addresses(member.number)[0])
+        member, remote, third = self.hosts
+        run(member, "cluster", "init", "-y", "-n", "db", "-i", admin.addresses(member.number)[0], "-N", third.name)
         run(member, "cluster", "add-remote", "-y", "-n", remote.name, remote.name)
+        run(member, "configure", "location", "holder", remote.name, "1000:", third.name)
+        run(member, "configure", "property", "stonith-action=off")  # a booted host would reset its old connection
 
     def _boot(self, host: Host) -> None:
-        self._image = build_image("redis-server", ("hashell", "hashelld" if host.number == 1 else "hashell-remoted"))
+        self._image = build_image("redis-server", ("hashell", "hashell-remoted" if host.number == 2 else "hashelld"))
         super()._boot(host)
 
 
@@ -43,10 +45,14 @@ class Site:
 
     def __init__(self, cluster: Cluster, store: DatabaseStore, client: Client) -> None:
         self._cluster, self._store, self._client, self.member = cluster, store, client, cluster.hosts[0]
+        self.pair = cluster.hosts[:2]
+
+    def find_other(self, host: Host) -> Host:
+        return self.pair[host == self.member]
 
     def check_level(self, primary: Host) -> None:
         """Wait until both servers are current and listed, and check that the primary has every acknowledged write."""
-        expected = {host.name: (host == primary, "current") for host in self._cluster.hosts}
+        expected = {host.name: (host == primary, "current") for host in self.pair}
         wait_for("two current servers", lambda: self._read_replicas() == expected, 180, 1)
         wait_for("two listed servers", lambda: self._list_current() == sorted(expected), 60, 1)
         self.check_writes(primary)
@@ -57,7 +63,7 @@ class Site:
 
     def demote_after_cut(self, primary: Host) -> None:
         """Check that the standby is not promoted if another tool forces the switchover."""
-        (standby,) = self._cluster.list_others(primary)
+        standby = self.find_other(primary)
         with cut_link(primary, standby, self._store.port):
             self._wait_for_write(primary)
             self.member.run("sh", "-c", f"{TOOLS}/crm_resource --ban -r db -N {primary.name} --force", check=True)
@@ -67,7 +73,7 @@ class Site:
             assert self._read_replicas()[standby.name] == (False, "disconnected")
 
     def expect_refusal_after_cut(self, primary: Host) -> None:
-        with cut_link(primary, *self._cluster.list_others(primary), self._store.port):
+        with cut_link(primary, self.find_other(primary), self._store.port):
             self._wait_for_write(primary)
             result = self.member.run("hashell", "-y", "resource", "ban", "db", primary.name, timeout=120)
             assert result.returncode == ExitCode.REFUSED, result
@@ -92,16 +98,19 @@ def attach(recipe: Recipe, cluster: Cluster) -> Iterator[tuple[Site, Host]]:
     (primary,) = wait_for("the virtual IP", lambda: cluster.list_holders(VIRTUAL_IP), 600, 1)
     store = recipe.store({host.name: host for host in cluster.hosts})
     store.create(primary)
-    with closing(store), Client(store, [host.name for host in cluster.hosts]) as client:
+    with closing(store), Client(store, [host.name for host in cluster.hosts[:2]]) as client:
         yield Site(cluster, store, client), primary
 
 
 def test_redis_with_a_primary_or_a_standby_on_a_remote_node() -> None:
     recipe = RECIPES["redis"]
-    with RemoteCluster.start(2, "") as cluster:
-        cluster.run_steps(step for step in recipe.read_setup() if "cluster disable" not in step.command)
+    with RemoteCluster.start(3, "") as cluster:
+        *preparation, _, load = recipe.read_setup()
+        example, holder = (EXAMPLES / "redis.crm").read_text(), cluster.hosts[2]
+        cluster.hosts[0].write("/root/redis.crm", f"{example}location pair db -inf: {holder.name}\n")
+        cluster.run_steps([*preparation, replace(load, command="hashell configure load update /root/redis.crm")])
         with attach(recipe, cluster) as (site, first):
-            for primary in (first, *cluster.list_others(first)):
+            for primary in (first, site.find_other(first)):
                 site.check_level(primary)
                 site.expect_refusal_after_cut(primary)
                 site.check_level(primary)
@@ -111,6 +120,13 @@ def test_redis_with_a_primary_or_a_standby_on_a_remote_node() -> None:
                 run(site.member, "-w", "resource", "ban", "db", primary.name)
                 run(site.member, "-w", "resource", "clear", "db")
             site.check_level(first)
+
+            holder.kill()
+            wait_for("the connection's move", lambda: "runs on node1" in run(site.member, "why", "node2"), 120, 1)
+            site.expect_refusal_after_cut(first)
+            site.check_level(first)
+            run(site.member, "-w", "resource", "ban", "db", first.name)
+            site.check_writes(site.find_other(first))
         assert cluster.list_fenced() == []
 
 
@@ -130,7 +146,7 @@ def test_asynchronous_pgsql() -> None:
             run(site.member, "resource", "clear", "db")
             site.check_level(primary)
 
-            (successor,) = cluster.list_others(primary)
+            successor = site.find_other(primary)
             run(site.member, "node", "standby", primary.name)
             wait_for("the switchover", lambda: cluster.list_holders(VIRTUAL_IP) == [successor], 180, 1)
             site.check_writes(successor)

@@ -26,8 +26,8 @@ SETTINGS = {
 
 
 def render(settings: dict[str, str] | None = None, **changes: object) -> str:
-    row = dict.fromkeys(("is_primary", "is_paused", "is_waiting", "replay_wait", "names_file", "hba", "ident"))
-    row |= {"lacks_signal": False, "has_old_rules": False}
+    row = dict.fromkeys(("is_primary", "is_paused", "is_waiting", "replay_wait", "names_file", "hba"))
+    row |= {"ident": "", "lacks_signal": False, "has_old_rules": False}
     row |= {"position": 8192, "applied": 8000, "history": "7/1", "is_streaming": True, "synchronous": 0}
     row |= {"pending": {}, "invalid": [], "slots": [], "exempt": [], "settings": SETTINGS | (settings or {})}
     return json.dumps(row | changes)

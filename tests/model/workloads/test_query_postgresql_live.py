@@ -165,6 +165,12 @@ def test_user_maps_and_their_options_are_compared_without_passwords(pair: Pair) 
 
     assert list_changes("pg_ident.conf", "  # a comment") == set()
     assert list_changes("pg_ident.conf", "admins root postgres") == {"pg_ident.conf"}
+    maps, before = pair.instances["primary"].datadir / "pg_ident.conf", pair.ask("primary").shared
+    maps.write_bytes(maps.read_bytes() + "# Müller\n".encode("latin-1"))
+    assert pair.ask("primary").shared == before
+    for damage in (lambda: maps.chmod(0), maps.unlink):
+        damage()
+        assert pair.ask("primary").shared["pg_ident.conf"] == ""
     rules = pair.instances["primary"].datadir / "pg_hba.conf"
     original, digests = rules.read_text(), []
     for options in ("ldapport=389 ldapbindpasswd=a", "ldapport=389 ldapbindpasswd=b", "ldapport=636 ldapbindpasswd=b"):
@@ -182,8 +188,7 @@ def test_stopped_primary_is_compared_by_its_shutdown_checkpoint(pair: Pair, is_c
         wait_until(lambda: pair.ask("node").state is State.DISCONNECTED, "a disconnected standby")
     pair.run("primary", "INSERT INTO public.rows VALUES ('last')")
     params = {"pgctl": f"{servers.BINDIR}/pg_ctl", "pgdata": str(primary.datadir)}
-    with pytest.raises(ValueError, match="cleanly"):
-        drive(query_stopped, params, "primary", execute)
+    assert drive(query_stopped, params, "primary", execute).position == 0  # as after a crash
     pair.site.stop(primary)
     goal = drive(query_stopped, params, "primary", execute)
     assert bool(describe_gap(goal, pair.ask("node"))) != is_connected

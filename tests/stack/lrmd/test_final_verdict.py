@@ -40,7 +40,7 @@ async def test_only_an_intact_primary_condemns_its_standbys(monkeypatch, tmp_pat
         return await watch.run(AgentJob(AgentId.parse(agent), "db", action, params=PARAMS), run_agent)
 
     monkeypatch.setattr(replica_watch, "ask_server", ask)
-    monkeypatch.setattr(replica_watch, "_ATTEMPTS", 1)
+    monkeypatch.setattr(replica_watch, "_OUTAGE", 0.5)
     watch = replica_watch.ReplicaWatch(NodeSettings(ipc_prefix=f"{tmp_path.name}-absent-"), lambda _: True)
     try:
         await run("monitor", monitor)

@@ -18,10 +18,13 @@ from tests.support.patience import wait_until
 from tests.workloads.paf.conftest import Site
 
 
-def list_lacking(instance: Instance, *addresses: str) -> list[str]:
+def list_lacking(instance: Instance) -> list[str]:
     params = {"bindir": instance.bindir, "datadir": instance.datadir, "pghost": instance.host, "pgport": instance.port}
     values = {name: str(value) for name, value in params.items()}
-    needs = list_failover_needs(values, ["node", "it's"], addresses, is_paf=True)
+    return evaluate_needs(list_failover_needs(values, ["node", "it's"], [], is_paf=True))
+
+
+def evaluate_needs(needs) -> list[str]:
     tests = [Requirement(need.test, Check(need.check, State.PROBLEM, need.name)) for need in needs]
     checks = evaluate(Host("node1", NodeSettings(), local=True), tests)
     return [check.message for check in checks if check.state is not State.OK]
@@ -82,3 +85,20 @@ def test_restore_command_must_let_a_promotion_finish(site: Site, monkeypatch, co
 
 def test_pgsql_on_shared_storage_has_no_such_needs() -> None:
     assert not list(list_failover_needs({}, ["node2"], [], is_paf=False))
+
+
+def test_monitor_password_is_not_used_for_the_replication_login(site: Site) -> None:
+    site.query(site.primary, "CREATE ROLE copier LOGIN REPLICATION PASSWORD 'secret'")
+    standby = site.clone()
+    site.follow(standby)
+    passwords = site.primary.datadir / "passwords"
+    passwords.write_text("*:*:*:copier:secret\n")
+    passwords.chmod(0o600)
+    shutil.chown(passwords, "postgres")
+    (site.primary.datadir / "pg_hba.conf").write_text("local all all trust\nlocal replication all scram-sha-256\n")
+    site.query(site.primary, "SELECT pg_reload_conf()")
+    source = f"host={site.root} port={site.primary.port} user=copier passfile={passwords}"
+    set_setting(site, standby, "primary_conninfo", source)
+    params = {"psql": f"{standby.bindir}/psql", "pgdata": str(standby.datadir), "pghost": standby.host}
+    params |= {"pgport": standby.port, "rep_mode": "sync", "monitor_password": "other"}
+    assert evaluate_needs(list_failover_needs(params, [], [], is_paf=False)) == []

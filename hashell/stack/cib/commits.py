@@ -267,10 +267,12 @@ class Commits:
             verdict = tally.judge_departure(self.term_reports.claimed_term)
         match verdict:
             case Verdict.RAISE_TERM:
-                # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
-                increment = admin_epoch.build_increment(own.version, "" if tally.legacy else own.fingerprint, step)
+                # Pacemaker nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
+                increment = admin_epoch.build_increment(
+                    own.version, "" if tally.from_pacemaker else own.fingerprint, step
+                )
                 self._requested_term = own.version.admin_epoch + step
-                if not tally.legacy:
+                if not tally.from_pacemaker:
                     increment.set(admin_epoch.ALLOWED_BY, label)
                 return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]
             case Verdict.COMMITTED:
@@ -322,7 +324,7 @@ class Commits:
 def _describe_problem(receipt: receipts.Receipt | None, own: receipts.Receipt | None) -> str:
     if receipt is None:
         return "no answer"
-    if receipt.is_legacy or receipt.error:
+    if receipt.is_pacemaker or receipt.error:
         return receipt.error
     if own is not None and receipt.fingerprint != own.fingerprint:
         return "has a different CIB"

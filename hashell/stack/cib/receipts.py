@@ -35,7 +35,7 @@ class Receipt:
     error: str = ""  #: why the copy could not be stored
 
     @property
-    def is_legacy(self) -> bool:
+    def is_pacemaker(self) -> bool:
         """Whether the node runs Pacemaker or an older release, which reports neither a digest nor its disk state."""
         return not self.fingerprint
 

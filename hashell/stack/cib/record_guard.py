@@ -24,8 +24,8 @@ from hashell.model.cib_requests.processing import CibRequest, RequestContext, pe
 from hashell.stack.cib import admin_epoch
 from hashell.stack.cib.clients import Clients, read_options
 from hashell.stack.cib.durability import Durability
-from hashell.stack.cib.legacy_copies import LegacyCopies
 from hashell.stack.cib.local_cib import LocalCib
+from hashell.stack.cib.pacemaker_copies import PacemakerCopies
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
@@ -64,7 +64,7 @@ class RecordGuard:
         cib: LocalCib,
         clients: Clients,
         durability: Durability,
-        copies: LegacyCopies,
+        copies: PacemakerCopies,
         groups: Callable[[str], tuple[str, ...]],
     ) -> None:
         self._cib = cib

@@ -66,8 +66,8 @@ from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, HeldChange
 from hashell.stack.cib.digest_survey import SURVEY_TIMER
 from hashell.stack.cib.durability import Durability
 from hashell.stack.cib.effects import ReportCaughtUp
-from hashell.stack.cib.legacy_copies import REPEAT_TIMER, is_chosen_by_dc
 from hashell.stack.cib.local_cib import LocalCib
+from hashell.stack.cib.pacemaker_copies import REPEAT_TIMER, is_chosen_by_dc
 from hashell.stack.cib.record_guard import RecordGuard
 from hashell.stack.cib.sync import DIGEST_TIMER, Sync
 from hashell.stack.cib.ticket_records import TicketRecords
@@ -122,7 +122,9 @@ class CibCore:
         self._clients = Clients(self._cib, groups)
         self._durability = Durability(self._cib, self._clients, is_provisional=is_provisional, revocations=revocations)
         self._sync = Sync(self._cib, self._clients, self._durability)
-        self._record_guard = RecordGuard(self._cib, self._clients, self._durability, self._sync.legacy_copies, groups)
+        self._record_guard = RecordGuard(
+            self._cib, self._clients, self._durability, self._sync.pacemaker_copies, groups
+        )
         self._list_discarded = list_discarded
         self._measure_stall = measure_stall
         self._clock_text = clock_text
@@ -214,7 +216,7 @@ class CibCore:
             element.set("cib_delegated_from", self.node)
             modify_epoch.wrap_in_section(self.document, element)
             admin_epoch.update_saved_term(element, CibVersion.of(self.document), self._durability.user_admin_epoch)
-            return self._sync.legacy_copies.forward(element, host)
+            return self._sync.pacemaker_copies.forward(element, host)
         return self._process_local(client, kind, element, now)
 
     def _commit_split_transaction(self, element: etree._Element) -> list[Effect]:
@@ -230,7 +232,7 @@ class CibCore:
             return self._clients.answer(element, rc, None)
         for part in parts:
             part.set("cib_delegated_from", self.node)
-        return [effect for part in parts for effect in self._sync.legacy_copies.forward(part, None)]
+        return [effect for part in parts for effect in self._sync.pacemaker_copies.forward(part, None)]
 
     def _process_local(
         self, client: LocalClient, kind: OperationKind, element: etree._Element, now: float
@@ -357,10 +359,10 @@ class CibCore:
     def _repeat_message(self, label: str, element: etree._Element, now: float) -> list[Effect]:
         """Handle the delivery of this node's request to repeat a copy, or of the copy that answers it."""
         if element.get("cib_op") == "cib_replace":  # Pacemaker leaves its own name in `cib_host`
-            return self._modify(element, False, now) + self._sync.legacy_copies.handle_answer(label)
+            return self._modify(element, False, now) + self._sync.pacemaker_copies.handle_answer(label)
         if self._cib.is_us(element.get("src", "")) and not self.peer_versions.behind:
             version = CibVersion.of(self.document)
-            least = version._replace(num_updates=0) if self._sync.legacy_copies.is_binding(label) else version
+            least = version._replace(num_updates=0) if self._sync.pacemaker_copies.is_binding(label) else version
             self._sync.transfers.expect(element.get("cib_host", ""), label, least)
         return []
 
@@ -478,7 +480,7 @@ class CibCore:
         if outcome.rc == Rc.DIFF_RESYNC and not acl.applies_to(self.document, request.user):
             effects += self._sync.request_resync()
         if request.source == self.node:
-            effects += self._sync.legacy_resyncs.handle_epoch_raised(
+            effects += self._sync.pacemaker_resyncs.handle_epoch_raised(
                 element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document
             )
         if outcome.rc == Rc.OLD_DATA:
@@ -540,7 +542,7 @@ class CibCore:
         if name == SURVEY_TIMER:
             return self._sync.survey.finish()
         if name == REPEAT_TIMER:
-            return self._sync.legacy_copies.expire()
+            return self._sync.pacemaker_copies.expire()
         if name == TICK_TIMER:
             return self._durability.commits.tick()
         if name == SETTLE_TIMER:

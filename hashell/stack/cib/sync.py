@@ -15,9 +15,9 @@ from hashell.model.cib_requests.processing import CibRequest
 from hashell.stack.cib.clients import Clients
 from hashell.stack.cib.digest_survey import DigestSurvey
 from hashell.stack.cib.durability import ADOPTION_PING, Durability
-from hashell.stack.cib.legacy_copies import LegacyCopies
-from hashell.stack.cib.legacy_resyncs import LegacyResyncs
 from hashell.stack.cib.local_cib import LocalCib
+from hashell.stack.cib.pacemaker_copies import PacemakerCopies
+from hashell.stack.cib.pacemaker_resyncs import PacemakerResyncs
 from hashell.stack.cib.transfers import Transfers, read_copy_number
 from hashell.stack.effects import Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
@@ -31,8 +31,8 @@ class Sync:
     """Decides when a whole CIB is requested or sent, and which copy is the newer one."""
 
     def __init__(self, cib: LocalCib, clients: Clients, durability: Durability) -> None:
-        self.legacy_resyncs = LegacyResyncs()
-        self.legacy_copies = LegacyCopies(cib.node)
+        self.pacemaker_resyncs = PacemakerResyncs()
+        self.pacemaker_copies = PacemakerCopies(cib.node)
         self.transfers = Transfers(cib.node)
         self.survey = DigestSurvey(lambda request, output: clients.answer(request, Rc.OK, output))
         self._cib = cib
@@ -47,10 +47,10 @@ class Sync:
         version = CibVersion.of(self._cib.document)
         new = self._cib.peer_versions.members([name for name in names if name and not self._cib.is_us(name)], version)
         for name in new:
-            self.legacy_resyncs.forget(name)
+            self.pacemaker_resyncs.forget(name)
         effects: list[Effect] = [SendPeer(self._build_greeting(version), name) for name in new]
         effects += self.survey.retain_members(names)
-        effects += self.legacy_copies.handle_members(names, has_node_left=has_node_left)
+        effects += self.pacemaker_copies.handle_members(names, has_node_left=has_node_left)
         return effects
 
     def void_comparison(self) -> None:
@@ -154,8 +154,8 @@ class Sync:
             self._cib.peer_versions.get_version_at_join(sender),
         )
         self._cib.peer_versions.await_version(sender, theirs)
-        if sender in self.legacy_resyncs:
-            return self.legacy_resyncs.handle_version_reply(sender, theirs, self._cib.document)
+        if sender in self.pacemaker_resyncs:
+            return self.pacemaker_resyncs.handle_version_reply(sender, theirs, self._cib.document)
         peer_has_dc, has_dc = "dc-uuid" in root.attrib, "dc-uuid" in self._cib.document.attrib
         if peer_has_dc and not has_dc:  # this node has just started, and requests may since have raised a stale epoch
             return self._compare(sender, answer, theirs, then)
@@ -163,11 +163,11 @@ class Sync:
             return self._compare(sender, answer, theirs, ours)
         # The peer has just started and had no DC yet. One with its own DC would trust our status section.
         older = then is not None and theirs[:2] <= then[:2] and not equal
-        return self.legacy_resyncs.begin(sender, self._cib.document) if older and self._cib.primary else []
+        return self.pacemaker_resyncs.begin(sender, self._cib.document) if older and self._cib.primary else []
 
     def yield_to_copy(self, element: etree._Element, request: CibRequest) -> list[Effect]:
         """Set `num_updates` back if a higher value is all that would make this node reject a binding copy."""
-        if self._cib.primary or request.data is None or not self.legacy_copies.is_binding(read_copy_number(element)):
+        if self._cib.primary or request.data is None or not self.pacemaker_copies.is_binding(read_copy_number(element)):
             return []
         theirs, ours = CibVersion.of(request.data), CibVersion.of(self._cib.document)
         if theirs[:2] != ours[:2] or theirs >= ours or request.has_digest_mismatch:
@@ -188,7 +188,7 @@ class Sync:
             return []
         if request.source not in self._cib.members or request.digest == self._cib.digest():
             return []
-        return self.legacy_copies.request(request.source, is_binding=is_binding)
+        return self.pacemaker_copies.request(request.source, is_binding=is_binding)
 
     def correct_stale_sender(self, request: CibRequest) -> list[Effect]:
         """Send the local CIB to a peer whose rejected copy has a lower `admin_epoch`, before a DC acts on that copy."""

@@ -3,7 +3,7 @@
 A copy of the CIB lacks the changes that are delivered while it is in transit. The sender therefore first broadcasts an
 announcement, and copies its CIB when that announcement is delivered. The receiver records all changes from the same
 point. It replays them on the copy before adopting it (docs/protocols/daemons.md 2.6). For a sender that makes no
-announcements, the receiver's own request marks that point (`legacy_copies.py`).
+announcements, the receiver's own request marks that point (`pacemaker_copies.py`).
 
 No changes are replayed if the sender or the receiver knows that some node has a newer CIB than the copy. Replaying
 raises the copy's version, which could make an outdated CIB look like the newest (`peer_versions.py`).

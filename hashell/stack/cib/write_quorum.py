@@ -91,8 +91,8 @@ class WriteQuorum:
         return [each for each in self.receipts.values() if each.fingerprint == self.own.fingerprint]
 
     @property
-    def legacy(self) -> list[Receipt]:
-        return [each for each in self.receipts.values() if each.is_legacy]
+    def from_pacemaker(self) -> list[Receipt]:
+        return [each for each in self.receipts.values() if each.is_pacemaker]
 
     @property
     def differing(self) -> list[Receipt]:
@@ -132,7 +132,7 @@ class WriteQuorum:
 
         Members known to run Pacemaker or an older hashell release cannot, and are not counted.
         """
-        return len(self.partition.members) - len(self.legacy)
+        return len(self.partition.members) - len(self.from_pacemaker)
 
     @property
     def lead(self) -> int:
@@ -154,7 +154,7 @@ class WriteQuorum:
         """Whether a member has a different CIB with a higher version, which will replace the local one."""
         version = self.own.version
         return any(each.version > version for each in self.differing) or any(
-            each.version[:2] > version[:2] for each in self.legacy
+            each.version[:2] > version[:2] for each in self.from_pacemaker
         )
 
     def _has_lead(self, *, has_tickets: bool) -> bool:

@@ -69,7 +69,7 @@ def has(cib: etree._Element, name: str) -> bool:
     return cib.find(f".//primitive[@id='{name}']") is not None
 
 
-def make_legacy(node: Node) -> None:
+def make_pacemaker(node: Node) -> None:
     """Have the node answer requests for receipts like any other ping, and never report a write."""
     core = node.core
     node.is_disk_stalled = True
@@ -251,8 +251,8 @@ def test_empty_configuration_never_outranks_a_departed_node(net):
     assert version_of(net["n1"]).admin_epoch == 0
 
 
-def test_term_stays_if_the_majority_depends_on_a_legacy_node(net):
-    make_legacy(net["n2"])
+def test_term_stays_if_the_majority_depends_on_a_pacemaker_node(net):
+    make_pacemaker(net["n2"])
     net.form("n1", "n2")
     net.wait(5)
     net.create(net["n1"], "db")

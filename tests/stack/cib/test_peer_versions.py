@@ -162,13 +162,13 @@ def come(net: Network, document: etree._Element) -> None:
         net.step()
 
 
-def test_stale_legacy_node_is_sent_the_newer_cib_at_once(net: Network) -> None:
+def test_stale_pacemaker_node_is_sent_the_newer_cib_at_once(net: Network) -> None:
     come(net, empty_cib())
     net.settle()
     assert knowing(net) == ["n1", "n2", "n3"] and version(net, "n1") == (0, 1, 0)
 
 
-def test_legacy_node_whose_version_has_overtaken_still_gets_the_newer_cib(net: Network) -> None:
+def test_pacemaker_node_whose_version_has_overtaken_still_gets_the_newer_cib(net: Network) -> None:
     come(net, empty_cib())
     again(net)
     net["n2"].ask(net["n2"].client("crmd"), "cib_modify", '<cib have-quorum="1"/>', cib_section="cib")
@@ -177,7 +177,7 @@ def test_legacy_node_whose_version_has_overtaken_still_gets_the_newer_cib(net: N
     assert version(net, "n1") > (0, 3, 0)
 
 
-def test_legacy_node_with_a_newer_cib_is_not_overwritten(net: Network) -> None:
+def test_pacemaker_node_with_a_newer_cib_is_not_overwritten(net: Network) -> None:
     come(net, messages.with_version(configured(), CibVersion(0, 4, 0)))
     net.settle()
     assert version(net, "n1") == (0, 4, 0)
@@ -186,7 +186,7 @@ def test_legacy_node_with_a_newer_cib_is_not_overwritten(net: Network) -> None:
 
 
 @pytest.mark.parametrize(("stored", "is_stale"), [(0, True), (2, False)])
-def test_changes_before_the_answers_of_running_legacy_nodes_do_not_hide_a_stale_cib(net, stored, is_stale):
+def test_changes_before_the_answers_of_running_pacemaker_nodes_do_not_hide_a_stale_cib(net, stored, is_stale):
     net["n1"].core = CibCore("n1", messages.with_version(empty_cib(), CibVersion(0, stored, 0)))
     for name in ("n2", "n3"):
         net[name].core = Older(name, configured())

@@ -72,7 +72,7 @@ def has_ticket(net: Cluster, ticket: str = "T") -> bool:
     return is_active(next(iter(net.nodes.values())), ticket)
 
 
-def adopt_legacy_copy(net: Cluster, node: Node, version: CibVersion, tickets: str) -> None:
+def adopt_pacemaker_copy(net: Cluster, node: Node, version: CibVersion, tickets: str) -> None:
     """Deliver the CIB of a peer that keeps no records."""
     cib = messages.with_version(node.core.snapshot(), version)
     cib.find("status")[:] = [parse(f"<tickets>{tickets}</tickets>")]
@@ -312,7 +312,7 @@ def test_winning_copy_of_a_peer_without_records_decides_for_all_nodes(before, ti
     net.create(net["n1"], "stored")
     net.form("n1")
     version = version_of(net["n1"])._replace(epoch=50)
-    adopt_legacy_copy(net, net["n1"], version, tickets and f'<ticket_state id="T" {tickets}/>')
+    adopt_pacemaker_copy(net, net["n1"], version, tickets and f'<ticket_state id="T" {tickets}/>')
     net.join(*net.all)
     assert has_ticket(net) == (tickets == GRANT)
 
@@ -320,7 +320,7 @@ def test_winning_copy_of_a_peer_without_records_decides_for_all_nodes(before, ti
 def test_later_term_of_a_peer_without_records_voids_the_grant_of_an_absent_node():
     net = start()
     node = restart(net, "n1")
-    adopt_legacy_copy(net, node, version_of(node)._replace(admin_epoch=2), "")
+    adopt_pacemaker_copy(net, node, version_of(node)._replace(admin_epoch=2), "")
     net.join("n3", "n1")
     assert not has_ticket(net)
 

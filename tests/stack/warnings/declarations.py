@@ -87,7 +87,7 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "cib/daemon.py": {"refused an XPath expression": ANSWERED},
     "cib/disk_writer.py": {"in report()": STORAGE},
     "cib/durability.py": {"in effect but may be lost": ANSWERED},
-    "cib/legacy_resyncs.py": {"cannot synchronize the CIB": REPLICATION},
+    "cib/pacemaker_resyncs.py": {"cannot synchronize the CIB": REPLICATION},
     "cib/state_machine.py": {
         "from unknown client": BAD_CLIENT,
         "refused ": ANSWERED,

@@ -37,7 +37,7 @@ def is_chosen_by_dc(copy: CibRequest, cib: etree._Element) -> bool:
     return copy.client in CONTROLLER_NAMES or dc_names == [copy.source]
 
 
-class LegacyCopies:
+class PacemakerCopies:
     """Requests a second copy from the sender of an unannounced CIB, and delays local patches until it arrives."""
 
     def __init__(self, node: str) -> None:

@@ -30,7 +30,7 @@ class _Resync:
     attempts: int = _ATTEMPTS
 
 
-class LegacyResyncs:
+class PacemakerResyncs:
     """Sends the local CIB to Pacemaker and older hashell peers whose copy is outdated.
 
     A peer rejects the CIB if its own copy has a higher version number. The local epoch is then raised and the CIB is

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.cib.document import Rc
 from hashell.model.cib.version import CibVersion
-from hashell.stack.cib.legacy_resyncs import LegacyResyncs
+from hashell.stack.cib.pacemaker_resyncs import PacemakerResyncs
 from hashell.stack.effects import Effect, LogLine, SendPeer
 
 
@@ -20,25 +20,25 @@ def list_recipients(effects: list[Effect]) -> list[str | None]:
 
 
 @pytest.fixture
-def resyncs() -> LegacyResyncs:
+def resyncs() -> PacemakerResyncs:
     """The peer has rejected epoch 5, and the update of the epoch is in flight."""
-    resyncs = LegacyResyncs()
+    resyncs = PacemakerResyncs()
     resyncs.begin("n2", make_cib(5))
     resyncs.handle_version_reply("n2", CibVersion.of(make_cib(6)), make_cib(5))
     return resyncs
 
 
-def test_conflicts_with_status_updates_never_end_the_attempts(resyncs: LegacyResyncs) -> None:
+def test_conflicts_with_status_updates_never_end_the_attempts(resyncs: PacemakerResyncs) -> None:
     for updates in range(1, 100):
         assert list_recipients(resyncs.handle_epoch_raised("n2", Rc.OLD_DATA, make_cib(5, updates))) == [None]
     assert list_recipients(resyncs.handle_epoch_raised("n2", Rc.OK, make_cib(16))) == ["n2", "n2"]
 
 
-def test_the_cib_is_sent_if_other_changes_have_raised_the_epoch_enough(resyncs: LegacyResyncs) -> None:
+def test_the_cib_is_sent_if_other_changes_have_raised_the_epoch_enough(resyncs: PacemakerResyncs) -> None:
     assert list_recipients(resyncs.handle_epoch_raised("n2", Rc.OLD_DATA, make_cib(17))) == ["n2", "n2"]
 
 
-def test_an_update_that_fails_without_a_conflict_ends_with_an_error(resyncs: LegacyResyncs) -> None:
+def test_an_update_that_fails_without_a_conflict_ends_with_an_error(resyncs: PacemakerResyncs) -> None:
     effects = [each for _ in range(100) for each in resyncs.handle_epoch_raised("n2", Rc.OLD_DATA, make_cib(5))]
     assert [effect.level for effect in effects if isinstance(effect, LogLine)] == ["error"]
     assert "n2" not in resyncs

@@ -87,7 +87,7 @@ class ClusterView:
             add_start_times(notices_of(shot.board), events, self._notices, now), shot.board
         )
         if shot.is_reduced:
-            what = "another release runs on that host: storage problems, faults and waits are not shown"
+            what = "another release runs on that host: fencing, votes, storage problems, faults and waits are not shown"
             self._notices.append(Problem(what, "status", "; run {} there to see them", severe=False, notice=True))
 
     def events(self) -> list[Event]:

@@ -8,15 +8,12 @@ from itertools import combinations
 from unittest.mock import Mock
 
 import pytest
-from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.model.votes import Votes
 from hashell.stack.membership.votequorum.calculation import DeviceConfig, VoteConfig
 from hashell.stack.membership.votequorum.messages import Flag, NodeInfo
 from hashell.stack.membership.votequorum.state_machine import NO_RING, VoteQuorum
-from hashell.status.membership.ring_xml import add_ring, decode_ring
-from tests.status.clusters import ring_with_voter
 
 
 def generate_layout(choices: random.Random) -> tuple[dict[int, int], VoteConfig]:
@@ -110,10 +107,3 @@ def test_any_loss_is_survived_only_if_every_member_is_dispensable(votes, members
 def test_removal_from_four_nodes(members, removed, tie_breaker, survives) -> None:
     votes = Votes(4, len(members), 3, dict.fromkeys(members, 1), tie_breaker)
     assert votes.survives_removal(members, [1, 2, 3, 4], removed) is survives
-
-
-def test_the_tie_breaker_reaches_a_monitor_on_another_host() -> None:
-    ring, frame = ring_with_voter(1, 2), etree.Element("frame")
-    ring = replace(ring, votes=replace(ring.votes, tie_breaker="highest"))
-    add_ring(frame, ring)
-    assert decode_ring(frame).votes == ring.votes

@@ -57,7 +57,7 @@ class Snapshot:
     attributes: tuple[AttributeView, ...] = ()
     tickets: tuple[TicketView, ...] = ()
     changed: frozenset[tuple[str, str]] | None = None  # (node id, resource) of changed histories; None if unknown
-    is_reduced: bool = False  # the host that sent it reports only a part of the daemons' state
+    is_reduced: bool = False  # the host that sent it runs a release whose daemons' state cannot be read
 
     @property
     def ring(self) -> RingView | None:

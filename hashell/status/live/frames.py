@@ -1,9 +1,8 @@
 """The format for streaming cluster status between hosts: NUL-terminated XML frames.
 
 A frame is a CIB, a fencing history as printed by `stonith_admin --history='*' --output-as=xml`, or an empty keepalive.
-hashell adds the daemons' state to the fencing frame, as JSON. Releases up to 1.4.1 know only that frame's XML: the
-history, any hung controller and the votes. XML cannot contain NUL, so a shell loop around Pacemaker's tools can also
-write frames.
+hashell sends the daemons' state as JSON in place of that history. XML cannot contain NUL, so a shell loop around
+Pacemaker's tools can also write frames.
 """
 
 from __future__ import annotations
@@ -24,17 +23,14 @@ from hashell.model.replica_state import Replica
 from hashell.model.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
-from hashell.model.values.scalars import clamp_epoch, integer
 from hashell.model.wait_reasons import Wait
 from hashell.stack.wire.cib.storage_report import StorageReport
-from hashell.status.crm_mon.fencing import fence_event
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease_view import LeaseView
 from hashell.status.membership.node_lists import NodeLists
 from hashell.status.membership.ring_status import RingView
-from hashell.status.membership.ring_xml import add_ring, decode_ring
 
 # Maximum frame size.
 MAX_FRAME_BYTES = 64 * 1024 * 1024
@@ -49,19 +45,13 @@ def cib_frame(cib: etree._Element) -> bytes:
 
 def state_frame(shot: Snapshot) -> bytes:
     """Encode the daemons' state in a snapshot as a frame."""
-    root, daemons = etree.Element("fence_history"), shot.daemons
-    if (node := daemons.unresponsive_controller) is not None:
-        root.attrib.update({"silent": node or shot.board.dc, "since": str(daemons.unresponsive_since)})
-    for event in shot.board.fencing:
-        moment = datetime.datetime.fromtimestamp(clamp_epoch(event.when), datetime.UTC)
-        root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
-    add_ring(root, daemons.ring)
-    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = json.dumps(to_json(daemons))
+    root = etree.Element("fence_history")  # the tag that release 1.5 expects
+    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = json.dumps(to_json(shot.daemons))
     return etree.tostring(root) + b"\0"
 
 
 def decode_state(root: etree._Element) -> DaemonState | None:
-    """Return the daemons' state in a frame, or None if the sending release has none or an incompatible one."""
+    """Return the daemons' state in a frame, or None if the sending release is incompatible."""
     element = root.find("daemons")
     if element is None:
         return None
@@ -75,13 +65,6 @@ def decode_state(root: etree._Element) -> DaemonState | None:
     node, survivor = state.membership.survivor  # its time is on the sender's monotonic clock
     survivor = survivor._replace(began=survivor.began + offset)
     return replace(state, membership=replace(state.membership, survivor=(node, survivor)))
-
-
-def decode_older_state(root: etree._Element) -> DaemonState:
-    """Return the part of the daemons' state that every release sends."""
-    node, since = root.get("silent"), integer(root.get("since"))
-    state = DaemonState(fencing_of(root), unresponsive_controller=node, unresponsive_since=since)
-    return state.with_ring(decode_ring(root))
 
 
 def fencing_of(root: etree._Element) -> tuple[FencingEvent, ...]:

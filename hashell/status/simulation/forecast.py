@@ -16,11 +16,10 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.typed_json import to_json
+from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.stack.pengine import ResourceChange
 from hashell.status.membership.ring_status import RingView
-from hashell.status.membership.ring_xml import decode_ring
 from hashell.status.simulation.cleanup import schedule_after_cleanup
 from hashell.status.simulation.fault_tolerance import FaultSimulator, rank
 from hashell.status.simulation.plan import BLOCKED, Plan, Step, plan_from, reclassify_failovers, summary_of
@@ -177,7 +176,8 @@ def serve() -> None:
     source, target = sys.stdin.buffer, sys.stdout.buffer
     while line := source.readline():
         asked = json.loads(line)
-        cib, ring = parse(source.read(asked["length"])), decode_ring(parse(asked["votes"]))
+        cib = parse(source.read(asked["length"]))
+        ring = from_json(RingView, asked["ring"]) if asked["ring"] else None
         found = forecast_of(cib, asked["silent"]) if asked["question"] == "plan" else node_loss_table(cib, ring)
         target.write(json.dumps(to_json(found)).encode() + b"\n")
         target.flush()

@@ -9,10 +9,9 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.model.text.typed_json import from_json
+from hashell.model.text.typed_json import from_json, to_json
 from hashell.stack.launcher import python_command
 from hashell.status.membership.ring_status import RingView
-from hashell.status.membership.ring_xml import add_ring
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.child_process import kill_child, start_child
 
@@ -41,9 +40,7 @@ class SimulationProcess:
         Return its reply, or None if the process fails.
         """
         text = await asyncio.to_thread(etree.tostring, cib)
-        votes = etree.Element("votes")
-        add_ring(votes, ring)
-        about = {"silent": list(silent), "votes": etree.tostring(votes, encoding="unicode")}
+        about = {"silent": list(silent), "ring": to_json(ring)}
         head = json.dumps({"question": question, "length": len(text), **about}).encode()
         try:
             await self.begin()

@@ -22,7 +22,7 @@ from hashell.model.values.scalars import integer
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import ANSWER_SECONDS
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.frames import Frames, decode_older_state, decode_state, fencing_of
+from hashell.status.live.frames import Frames, decode_state, fencing_of
 from hashell.status.live.snapshot_reader import Reader
 
 PREFIX = "ssh:"
@@ -131,7 +131,7 @@ class SshSnapshotSource:
                     self._daemons = replace(self._daemons, unresponsive_controller=hung, unresponsive_since=int(began))
             case "fence_history":  # sent by hashell, which pings the DC itself
                 state = decode_state(frame)
-                self._daemons, self._is_reduced = state or decode_older_state(frame), state is None
+                self._daemons, self._is_reduced = state or DaemonState(), state is None
             case _:
                 self._daemons = replace(self._daemons, fencing=fencing_of(frame))
 

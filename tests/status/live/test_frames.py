@@ -15,20 +15,13 @@ from hashell.model.text.xml_format import parse
 from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import snapshot_of
-from hashell.status.live.frames import (
-    KEEPALIVE_FRAME,
-    Frames,
-    cib_frame,
-    decode_older_state,
-    decode_state,
-    fencing_of,
-    state_frame,
-)
+from hashell.status.live.frames import KEEPALIVE_FRAME, Frames, cib_frame, decode_state, fencing_of, state_frame
 from hashell.status.live.snapshot_reader import Reader
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.membership.ring_status import RingView
 from tests.status.clusters import cluster, ring_with_voter
 
+RING = ring_with_voter(1, 2)
 EVENTS = (
     FencingEvent("node2", "reboot", "success", "node1", "node3", "crmd.7", 1_700_000_090, "", 123456),
     FencingEvent("node3", "off", "failed", "", "node1", "admin", 1_700_000_000, "no <device>"),
@@ -43,7 +36,7 @@ def test_frames_decode_in_chunks_of_any_size(size: int) -> None:
     assert [None if f is None else f.tag for f in found] == ["cib", None, "fence_history", None]
     assert found[0] is not None
     assert etree.tostring(found[0]) == etree.tostring(parse(etree.tostring(cluster())))
-    assert found[2] is not None and fencing_of(found[2]) == EVENTS
+    assert found[2] is not None and decode_state(found[2]).fencing == EVENTS
 
 
 def test_pacemakers_fence_history_is_parsed() -> None:
@@ -69,10 +62,10 @@ def send(state: DaemonState) -> etree._Element:
     return frame
 
 
-@pytest.mark.parametrize("ring", [ring_with_voter(1, 2), None])
-def test_frame_has_the_parts_that_older_releases_read(ring: RingView | None) -> None:
-    state = DaemonState(EVENTS, unresponsive_controller="", unresponsive_since=7).with_ring(ring)
-    assert decode_older_state(send(state)) == replace(state, unresponsive_controller="node1")
+@pytest.mark.parametrize("ring", [RING, replace(RING, votes=replace(RING.votes, tie_breaker="highest")), None])
+def test_frame_has_the_fencing_history_the_hung_controller_and_the_votes(ring: RingView | None) -> None:
+    state = DaemonState(EVENTS, unresponsive_controller="node1", unresponsive_since=7).with_ring(ring)
+    assert decode_state(send(state)) == state
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"faults": 1}', '{"storage": [{"error": "x"}]}', '{"voters": {"a": "b"}}'])

@@ -98,7 +98,7 @@ def test_fence_device_deleted_by_the_draft_cannot_fence() -> None:
 
 def test_simulation_process_answers_requests_in_sequence() -> None:
     text = etree.tostring(drawing("paris"))
-    about = {"length": len(text), "silent": [], "votes": "<votes/>"}
+    about = {"length": len(text), "silent": [], "ring": None}
     asked = [json.dumps({"question": kind, **about}).encode() for kind in ("plan", "losses")]
     done = subprocess.run(
         python_command("hashell.status.simulation.forecast"),

@@ -12,8 +12,6 @@ from hashell.model.release import PACEMAKER_VERSION, VERSION
 from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.model.values.durations import milliseconds
 
-#: These were released with abbreviated options. In the others, an unsupported option could be the prefix of another.
-_ABBREVIATING = ("attrd_updater", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_ticket")
 #: Pacemaker's and Corosync's versions of these ignore positional arguments, such as an agent's empty "$variable".
 _IGNORING_POSITIONALS = (
     "attrd_updater", "corosync-quorumtool", "crm_attribute", "crm_diff", "crm_master", "crm_mon", "crm_node",
@@ -37,7 +35,7 @@ class Options(argparse.ArgumentParser):
             prog=tool,
             description=description,
             conflict_handler="resolve",
-            allow_abbrev=tool in _ABBREVIATING,
+            allow_abbrev=False,  # an unsupported option could be the prefix of another
             formatter_class=argparse.RawDescriptionHelpFormatter,
         )
         self._value_options: dict[str, str] = {}  #: maps each name of an option that needs a value to its longest

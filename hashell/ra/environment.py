@@ -100,9 +100,6 @@ def ocf_environment(base: Mapping[str, str], job: AgentJob, ocf_root: str) -> di
     for name, value in job.params.items():
         if "=" in name or not name:
             continue
-        prefix, text = "" if name in _VERBATIM else "OCF_RESKEY_", value.split("\0", 1)[0]
-        env[prefix + name] = text
-        # Pacemaker passes only the exact name. Agents written for hashell 1.0.0 read the one with underscores.
-        if (alias := name.replace("-", "_")) not in job.params:
-            env[prefix + alias] = text
+        prefix = "" if name in _VERBATIM else "OCF_RESKEY_"
+        env[prefix + name] = value.split("\0", 1)[0]
     return env

@@ -1,4 +1,4 @@
-"""Abbreviated long options keep working in the tools that were released with them."""
+"""The options and values that the bundled tools accept."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from hashell.agenttools.options import Options, duration
 from hashell.agenttools.value_guard import guard_dampening
 
 
-def test_abbreviations_are_accepted_by_crm_attribute_but_not_cibadmin():
-    assert Options("crm_attribute", "").parse(["--verb"]).verbose
+def test_an_abbreviated_option_is_refused():
+    assert Options("crm_attribute", "").parse(["--verbose"]).verbose
     with pytest.raises(SystemExit, match="64"):
-        Options("cibadmin", "").parse(["--verb"])
+        Options("crm_attribute", "").parse(["--verb"])
 
 
 def test_duration_means_what_it_says_or_is_refused():

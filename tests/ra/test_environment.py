@@ -15,7 +15,8 @@ from hashell.settings import NodeSettings
 def test_hyphenated_parameter_keeps_its_name_and_never_hides_another() -> None:
     job = AgentJob(AgentId("ocf", "test", "x"), "r", "start", params={"a-b": "1", "c_d": "2", "c-d": "3"})
     env = ocf_environment({}, job, "/usr/lib/ocf")
-    assert [env[f"OCF_RESKEY_{name}"] for name in ("a-b", "a_b", "c_d", "c-d")] == ["1", "1", "2", "3"]
+    assert [env[f"OCF_RESKEY_{name}"] for name in ("a-b", "c_d", "c-d")] == ["1", "2", "3"]
+    assert "OCF_RESKEY_a_b" not in env
 
 
 def test_bundled_tools_take_over_when_packages_are_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

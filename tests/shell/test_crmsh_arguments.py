@@ -36,7 +36,6 @@ QUERIES = [
     ("status node1 bynode", "status bynode", "node1"),
     ("status -1 -j -V -Q -r", "status", ""),
     ("status -1rf", "status inactive failcounts", ""),
-    ("status --in --o", "status inactive ops", ""),
     ("status -L bynode", "status bynode -L", ""),
     ("verify all scores", "verify scores", "all"),
     ("ra info Dummy ocf pacemaker long", "ra info ocf:pacemaker:Dummy", "long"),

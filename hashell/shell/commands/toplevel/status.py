@@ -19,8 +19,6 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from hashell.status.why.explanation import Explanation
 
-#: Scripts may use these abbreviations, which were unique in earlier releases.
-_OPTIONS = {**STATUS_KEYWORDS, "--i": "-r", "--in": "-r", "--n": "-L", "--o": "-o"}
 #: The options whose value may look like a keyword.
 _FILTERS = ("-I", "--include", "-U", "--exclude", "--node", "--resource")
 
@@ -77,7 +75,7 @@ def _parse(session: Session, words: list[str]) -> tuple[argparse.Namespace, str]
             options.append(word)
         elif word in STATUS_FORMS:
             form = word
-        elif option := _OPTIONS.get(word, word):
+        elif option := STATUS_KEYWORDS.get(word, word):
             options.append(option)
     given, ignored = build_parser().parse_known_args(options)
     if unknown := [word for word in ignored if is_option(word)]:

@@ -76,7 +76,7 @@ class Check:
     def from_dict(cls, fields: Mapping[str, str]) -> Check:
         """Create a health check result from its dictionary form. Raises KeyError or ValueError."""
         texts = {name: fields[name] for name in ("message", "advice", "node", "resource")}
-        examined = tuple(fields.get("examined", "unstated").split())  # releases up to 1.3 omit it
+        examined = tuple(fields["examined"].split())
         return cls(fields["id"], State(fields["state"]), **texts, examined=examined)
 
     def __str__(self) -> str:

@@ -149,22 +149,12 @@ class TokenStore:
 
     def _save(self, tokens: list[Token]) -> None:
         is_new = not self.path.exists()
-        write_atomically(self.path, json.dumps(_build_document(tokens), indent=2) + "\n")
+        document = {"format": _FORMAT, "tokens": [asdict(token) for token in tokens]}
+        write_atomically(self.path, json.dumps(document, indent=2) + "\n")
         _, group = cluster_ids(NodeSettings())
         if is_new and group is not None and os.geteuid() == 0:  # the server may read the file, but not change it
             os.chown(self.path, -1, group)
             self.path.chmod(0o640)
-
-
-def _build_document(tokens: list[Token]) -> dict[str, object]:
-    """Return the content of a token file.
-
-    Releases without fence access reject a file that names it. Such a token is therefore stored with write access, and
-    its digest is listed under a key that those releases ignore.
-    """
-    fencers = [token.digest for token in tokens if token.access == FENCE]
-    entries = [asdict(replace(token, access=WRITE) if token.access == FENCE else token) for token in tokens]
-    return {"format": _FORMAT, "tokens": entries} | ({FENCE: fencers} if fencers else {})
 
 
 def _parse(data: bytes) -> tuple[Token, ...]:
@@ -182,6 +172,7 @@ def _parse(data: bytes) -> tuple[Token, ...]:
             and all(0 <= entry[key] < _LATEST_TIME for key in ("created", "expires"))
         ):
             raise ValueError(f"token entry {number} is malformed")
+    # Releases up to 1.5 store a fence token with write access, and list its digest separately.
     if type(fencers := document.get(FENCE, [])) is not list:
         raise ValueError(f"expected a list of digests under {FENCE}")
     tokens = (Token(**entry) for entry in document["tokens"])

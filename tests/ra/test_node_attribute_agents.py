@@ -202,13 +202,11 @@ while :; do sleep 1; done""",
         ("ping", "ping-pingd"),
         ("ping", "ping-r"),
         ("HealthCPU", "HealthCPU-r.state"),
-        ("HealthCPU", "health-cpu-r.state"),
         ("HealthIOWait", "HealthIoWait-r.state"),
-        ("HealthIOWait", "health-iowait-r.state"),
     ],
 )
-def test_a_resource_started_by_pacemakers_or_an_earlier_agent_is_found(tmp_path: Path, agent: str, file: str) -> None:
-    """Removing Pacemaker's package, or upgrading hashell, replaces the agent of a running resource."""
+def test_a_resource_started_by_pacemakers_agent_is_found(tmp_path: Path, agent: str, file: str) -> None:
+    """Removing Pacemaker's package replaces the agent of a running resource."""
     for name in ("attrd_updater", "ping"):
         (tmp_path / name).symlink_to("/bin/true")
     env = {"PATH": f"{tmp_path}:/usr/bin:/bin", "HA_VARRUN": str(tmp_path), "OCF_RESOURCE_INSTANCE": "r",

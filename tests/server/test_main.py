@@ -26,16 +26,14 @@ def test_a_token_is_stored_as_a_hash_and_listed_until_revoked(run, tmp_path):
     assert run("token revoke ci")[0] == 0 and "deploy" not in run("token list")[1]
 
 
-def test_a_fence_token_is_stored_so_that_earlier_releases_see_a_write_token(run, tmp_path):
-    assert run("token create oncall --fence")[0] == run("token create ci --write")[0] == 0
-    assert [line.split()[:2] for line in run("token list")[1].splitlines()[1:]] == [
-        ["oncall", "fence"],
-        ["ci", "write"],
-    ]
+def test_a_fence_token_of_release_1_5_keeps_its_access(run, tmp_path):
+    assert run("token create oncall --write")[0] == 0
     path = tmp_path / "tokens.json"
-    assert [entry["access"] for entry in json.loads(path.read_text())["tokens"]] == ["write", "write"]
-    run("token revoke oncall")
-    assert json.loads(path.read_text()).keys() == {"format", "tokens"}
+    stored = json.loads(path.read_text())
+    path.write_text(json.dumps(stored | {"fence": [stored["tokens"][0]["digest"]]}))
+    assert run("token create ci --write")[0] == run("token create pager --fence")[0] == 0
+    listed = [line.split()[:2] for line in run("token list")[1].splitlines()[1:]]
+    assert listed == [["oncall", "fence"], ["ci", "write"], ["pager", "fence"]]
 
 
 @pytest.mark.parametrize(

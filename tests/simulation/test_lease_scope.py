@@ -164,13 +164,7 @@ def test_a_blocked_unmanaged_address_causes_no_stops_after_a_later_dropout(calm:
     run_in_copy(steps)
 
 
-@pytest.mark.parametrize("is_older", [False, True], ids=["current", "older_release"])
-def test_an_address_fails_over_from_the_host_of_a_remote_connection(
-    is_older: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A returning node of release 1.0 or 1.1 considers nothing covered in such a cluster."""
-    if is_older:
-        monkeypatch.setattr("hashell.stack.crmd.failover.lease_recovery.find_covered", lambda _cib: {})
+def test_an_address_fails_over_from_the_host_of_a_remote_connection() -> None:
     scenario = Scenario(layout=WITH_REMOTE)
     host = scenario.cluster.remote.sockets[0].node
     scenario.prefer("site", host)

@@ -3,8 +3,7 @@
 A hook is a shell fragment. In `installed`, $former is empty on first installation and set on upgrade. `leaving` runs
 before files are removed or, on Debian, replaced; `removing` and `removed` run only on removal. `purged` runs when a
 Debian package is purged. `replacing` runs before an upgrade or downgrade replaces the files, and may run twice. On
-Debian, `abandoned` runs if no `installed` that knows of `replacing` will follow: after a failed upgrade, or a downgrade
-to a release before 1.5.
+Debian, `abandoned` runs after a failed upgrade, when no `installed` will follow.
 """
 
 from __future__ import annotations
@@ -13,16 +12,13 @@ import textwrap
 from pathlib import Path
 
 _ON_UPGRADE = 'if [ "$1" = upgrade ]; then\n'
-_ON_ABANDONING = (
-    'if [ "$1" = abort-upgrade ] || { [ "$1" = upgrade ] && dpkg --compare-versions "$2" lt 1.5.0; }; then\n'
-)
 #: Debian maintainer script -> its (shell condition, hook) pairs.
 DEBIAN = {
     "preinst": ((_ON_UPGRADE, "replacing"),),
     "postinst": (('if [ "$1" = configure ]; then\n    former=$2\n', "installed"),),
     "prerm": ((_ON_UPGRADE, "replacing"), ("if true; then\n", "leaving"), ('if [ "$1" = remove ]; then\n', "removing")),
     "postrm": (
-        (_ON_ABANDONING, "abandoned"),
+        ('if [ "$1" = abort-upgrade ]; then\n', "abandoned"),
         ('if [ "$1" = remove ]; then\n', "removed"),
         ('if [ "$1" = purge ]; then\n', "purged"),
     ),

@@ -75,8 +75,7 @@ def fetch(source: Path, release: Release, folder: Path) -> Libraries:
     """Download the wheels into `folder`, unless cached for the same requirements. Raise BuildError on failure."""
     needs = wanted(source, release.python)
     pins = [f"{name}=={known}" for name, (known, _) in release.provided.items()]
-    lock = source / "constraints.txt"
-    locked = lock.read_text().splitlines() if lock.exists() else []  # release 1.0.0 has none
+    locked = (source / "constraints.txt").read_text().splitlines()
     pins += [line for line in locked if line.partition("==")[0] not in {*release.provided, *release.needed_by_provided}]
     lines = [line for name, line in needs.items() if name not in release.provided]
     stamp, order = folder / "wanted", "\n".join([*lines, "", *pins, "", *_pip("download", release)[3:]])

@@ -212,8 +212,7 @@ class ClusterSecrets:
                 warn(
                     self._tell,
                     f"{ban.get('rsc')} is banned from {ban.get('node')} until that node has the secret",
-                    "hashell copies the secret when the node returns; on Pacemaker or hashell 1.0.0, run: "
-                    "resource secret sync",
+                    "hashell copies the secret when the node returns; on Pacemaker, run: resource secret sync",
                 )
 
     def _apply(self, update: Update, edit: Callable[[Cib], None]) -> None:

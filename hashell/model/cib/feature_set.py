@@ -21,7 +21,7 @@ NEWEST = RENAMED = "3.20.5"
 PURGED_BY_ATTRD = "3.20.5"
 # From this feature set on (Pacemaker 3.0.2), a UTC offset in a date needs no space before it.
 _READS_OFFSETS = "3.20.5"
-#: The transient node attribute with the release of hashell. Releases before 1.4.1 do not set it.
+#: The transient node attribute with the release of hashell. It is set before `#feature-set`.
 VERSION_ATTRIBUTE = "#hashell-version"
 
 

@@ -312,14 +312,12 @@ def _device_time(drive: OwnedOperation, offer: Offer, phase: str) -> int:
     return _agent_timeout(drive, offer, phase) + (offer.delays.get(phase, 0) if drive.delay >= 0 else 0)
 
 
-def _requested_delay(drive: OwnedOperation, offers: list[Offer]) -> int:
+def _requested_delay(drive: OwnedOperation) -> int:
     """Return the extra seconds that a peer must wait before running the next fence device (`st_delay`).
 
     They are added to the device's configured delay. The value -1 disables all delays. A delay that the client requested
     applies only to the operation's first attempt.
     """
-    if drive.done and not any(offer.delays.get(drive.phase) for offer in offers):
-        return -1  # the same as 0 here, and what release 1.0.0 understands in place of CONTINUES
     first = not drive.done and not drive.again and drive.level == min(drive.levels, default=0)
     return drive.delay if first else min(drive.delay, 0)
 
@@ -332,7 +330,7 @@ def _delegate(drive: OwnedOperation, chosen: PeerAnswer, device: str) -> list[Ef
         return watchdog_fencing.begin(drive)
     offers = [chosen.offers[drive.device]] if drive.device else list(chosen.offers.values())
     timeout = _agent_timeout(drive, offers[0], drive.phase) if device else drive.base_timeout
-    delay = _requested_delay(drive, offers)
+    delay = _requested_delay(drive)
     command = command_for(drive, drive.phase, timeout, delay, device)
     if drive.done:
         command.set(messages.CONTINUES, "true")

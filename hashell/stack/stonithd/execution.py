@@ -217,8 +217,8 @@ class Execution:
         is_split = action == "reboot" and target.lower() != self._table.local.lower() and device.splits_reboot(target)
         requested = integer_of(command, "st_delay")
         # One power supply may be off already, so a pending operation is completed even if its target has returned.
-        # After its end, no `on` would follow. Release 1.0.0 signals a continuation only by disabling the delay.
-        goes_on = command.get(messages.CONTINUES) == "true" or (bool(command.get("st_device_id")) and requested < 0)
+        # After its end, no `on` would follow.
+        goes_on = command.get(messages.CONTINUES) == "true"
         delay = device.start_delay(action, target, requested, at.chance)
         return self._table.runs.submit(
             device,

@@ -209,8 +209,6 @@ def read_numbered_lines(
             if event.id is EventId.OPERATION_FAILED and (reason := summarize(event["reason"], event["output"])):
                 message += f": {reason}"
         yield LogLine(when, name, strip_controls(message), event, process in structured, file, number)
-        if event is not None and event.id is EventId.DAEMON_EXITED:
-            structured.clear()  # after a downgrade, an older daemon may get the same process id
 
 
 def nearest_lines(lines: Iterable[LogLine], when: float, most: int) -> list[LogLine]:

@@ -60,7 +60,7 @@ def test_owner_that_lost_quorum_fails_the_operation_on_all_nodes() -> None:
     assert ends(bus) == [State.FAILED] * 4
 
 
-def test_peers_do_not_wait_for_an_owner_of_an_older_release(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_peers_do_not_wait_for_an_owner_that_runs_pacemaker(monkeypatch: pytest.MonkeyPatch) -> None:
     """Such an owner gives up as soon as any peer does, without announcing it."""
     bus, _ = under_way(Process())
     monkeypatch.setattr(bus.cores["n1"], "peer_message", lambda *_: [])

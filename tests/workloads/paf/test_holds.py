@@ -116,7 +116,7 @@ def test_probe_that_withholds_the_promotion_is_followed_by_another_transition(bu
 @pytest.mark.parametrize(
     ("release", "is_lost", "is_kept"), [(VERSION, False, True), (None, False, False), (None, True, True)]
 )
-def test_list_is_deleted_only_beside_an_older_release(build, release, is_lost, is_kept):
+def test_list_is_deleted_only_beside_pacemaker(build, release, is_lost, is_kept):
     cib = build("primary standby standby")
     if is_lost:
         cib.find("status/node_state[@uname='node3']").attrib.update(DOWN | {"expected": "member"})

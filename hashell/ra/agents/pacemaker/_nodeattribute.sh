@@ -91,10 +91,6 @@ mark() {
 	return $PERM
 }
 
-# adopt FORMER FILE: take over the state file of a resource that hashell 1.2 started, which named it differently.
-# Pacemaker's name lets a running resource survive the installation or removal of Pacemaker's agent.
-adopt() { [ "$1" = "$2" ] || [ ! -e "$1" ] || mv -f "$1" "$2"; }
-
 unmark() {
 	rm -f "$1" 2>/dev/null
 	[ ! -e "$1" ] && return $OK

@@ -52,8 +52,8 @@ def decode(data: bytes) -> Terms | None:
             nodes=tuple(_number(node) for node in told["nodes"][:_MAX_NODES]),
             company=tuple(_pair(pair) for pair in told["company"][:_MAX_NODES]),
             addresses=tuple(_text(address) for address in told["addresses"]),
-            lost=tuple((_number(node), _seconds(lease)) for node, lease in told.get("lost", [])[:_MAX_NODES]),
-            doubles=tuple(_text(address) for address in told.get("doubles", [])),
+            lost=tuple((_number(node), _seconds(lease)) for node, lease in told["lost"][:_MAX_NODES]),
+            doubles=tuple(_text(address) for address in told["doubles"]),
         )
     except (ValueError, KeyError, TypeError, RecursionError):
         return None

@@ -33,8 +33,6 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet
 
 _ELECTED_SCORE = "100"
-#: The releases that ignore the lists. Pacemaker and the releases before 1.4.1 report none.
-_OLDER_RELEASES = {None, "1.4.1"}
 
 
 def plan_replica_lists(ws: WorkingSet) -> None:
@@ -56,10 +54,10 @@ def _is_obsolete(ws: WorkingSet, name: str, value: str) -> bool:
     return is_configured or all(node.name in value.split() for node in ws.nodes if not node.is_pacemaker_remote())
 
 
-def _has_older_release(node: Node) -> bool:
-    """Return whether a node is known to ignore the lists. A lost or joining node has no attributes."""
+def _runs_pacemaker(node: Node) -> bool:
+    """Return whether a node runs Pacemaker, which ignores the lists. A lost or joining node has no attributes."""
     is_joined = node.online and not node.unclean and not node.pending
-    return is_joined and not node.is_pacemaker_remote() and node.attrs.get(VERSION_ATTRIBUTE) in _OLDER_RELEASES
+    return is_joined and not node.is_pacemaker_remote() and VERSION_ATTRIBUTE not in node.attrs
 
 
 def _list_actions(resource: Resource) -> list[Action]:
@@ -125,7 +123,7 @@ class _Replicas:
             if self._has_election and _list_actions(clone):
                 return plan._replace(needs_review=True)  # the only listed node gets its score once it has started
             return plan._replace(misplaced_score=self._find_misplaced_score())
-        if has_holds(clone) and any(map(_has_older_release, self._instances)):
+        if has_holds(clone) and any(map(_runs_pacemaker, self._instances)):
             return plan._replace(wanted=None)  # `resource guard` concludes from a list that any DC respects its holds
         listed = self._list_remaining(primary_node)
         wanted = format_nodes(listed, primary_node.name if plan.starts_with_primary else "")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 
 import pytest
 
@@ -23,12 +22,6 @@ def test_terms_survive_a_round_trip() -> None:
 def test_encoded_lease_is_never_rounded_down() -> None:
     told = decode(encode(Terms(lease=0.1234561)))
     assert told is not None and told.lease >= 0.1234561
-
-
-def test_message_of_an_earlier_release_decodes_without_lost_nodes() -> None:
-    told = json.loads(encode(TERMS))
-    del told["lost"], told["doubles"]
-    assert decode(json.dumps(told).encode()) == replace(TERMS, lost=(), doubles=())
 
 
 def test_fields_of_later_releases_are_ignored() -> None:

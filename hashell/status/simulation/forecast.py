@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
+from hashell.model.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.stack.pengine import ResourceChange
@@ -177,7 +178,7 @@ def serve() -> None:
     while line := source.readline():
         asked = json.loads(line)
         cib = parse(source.read(asked["length"]))
-        ring = from_json(RingView, asked["ring"]) if asked["ring"] else None
+        ring = from_json(RingView, asked["ring"], (SurvivorState,)) if asked["ring"] else None
         found = forecast_of(cib, asked["silent"]) if asked["question"] == "plan" else node_loss_table(cib, ring)
         target.write(json.dumps(to_json(found)).encode() + b"\n")
         target.flush()

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
-from hashell.model.text.typed_json import from_json
+from hashell.model.text.typed_json import from_json, to_json
 from hashell.stack.launcher import python_command
 from hashell.status.simulation.forecast import Forecast, forecast_of, node_loss_table
 from hashell.status.simulation.injections import parse_injection
@@ -97,8 +97,8 @@ def test_fence_device_deleted_by_the_draft_cannot_fence() -> None:
 
 
 def test_simulation_process_answers_requests_in_sequence() -> None:
-    text = etree.tostring(drawing("paris"))
-    about = {"length": len(text), "silent": [], "ring": None}
+    text, ring = etree.tostring(drawing("paris")), ring_with_voter(1, 2)
+    about = {"length": len(text), "silent": [], "ring": to_json(ring)}
     asked = [json.dumps({"question": kind, **about}).encode() for kind in ("plan", "losses")]
     done = subprocess.run(
         python_command("hashell.status.simulation.forecast"),
@@ -107,7 +107,8 @@ def test_simulation_process_answers_requests_in_sequence() -> None:
         check=True,
     )
     plan, losses = map(json.loads, done.stdout.splitlines())
-    assert from_json(Forecast, plan).steps == ("start    web  (paris)",) and isinstance(losses, list)
+    assert from_json(Forecast, plan).steps == ("start    web  (paris)",)
+    assert losses == node_loss_table(drawing("paris"), ring)
     assert from_json(Forecast, plan) == forecast_of(drawing("paris"))
 
 

@@ -13,7 +13,7 @@ TERM_KEY = "witness.term"
 KEPT_TERM_KEY, CHANGING_KEY = "witness.kept_term", "witness.changing"
 #: The cmap key through which the CIB manager reports whether it has caught up with a peer since it started, as 0 or 1.
 CAUGHT_UP_KEY = "witness.caught_up"
-#: Stands for a term to let the voter vote with any node: under `start-alone=any-node`, or beside an older release.
+#: Stands for a term to let the voter vote with any node, under `start-alone=any-node`.
 ANY_TERM = -1
 
 

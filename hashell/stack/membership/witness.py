@@ -3,7 +3,7 @@
 Every member announces a term: a node the one on its disk, and the voter the one that it requires. All members receive
 the announcements in the same order, and so agree whether the vote counts. See docs/internals/commits.md.
 
-An announcement is a CPG message to a group without members, which older releases drop silently.
+An announcement is a CPG message to a group without members.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ _MAX_ERROR = 200
 
 
 class Announcement(NamedTuple):
-    """What a member knows. A term is None before the CIB manager has reported it, and on a new voter."""
+    """What a member knows. A term is None until it has been reported and announced, and on a new voter."""
 
     serial: int = 0  #: a message that was queued before a membership change can be delivered after a newer one
-    term: int | None = ANY_TERM
+    term: int | None = None
     stored_term: int | None = None
     error: str = ""
     kept_term: int | None = None  #: see `ReportTerm`; None in release 1.5
@@ -70,7 +70,7 @@ class Witness:
         self._refused: frozenset[int] = frozenset()  # by the last decision
         self._ring = 0
         self._is_synchronizing = True
-        self._own = Announcement(term=None)
+        self._own = Announcement()
         self._heard: dict[int, Announcement] = {}
         self._writing: StoreWitnessTerm | None = None
 
@@ -116,7 +116,7 @@ class Witness:
             self._send(Mcast(GROUP, 0, self._node_id, data, 0).encode())
 
     def activate(self) -> None:
-        """Decide on the vote. A member that has not announced itself by now runs an older release."""
+        """Decide on the vote, once the members' announcements have arrived."""
         self._is_synchronizing = False
         self._decide()
 
@@ -198,7 +198,7 @@ class Witness:
         required = self._get_announcement(self._voter).term
         is_waived = required == ANY_TERM or ANY_TERM in known
         is_current = required is not None and any(term >= required for term in self._list_qualifying_terms())
-        needs_vote = 0 < 2 * len(terms) <= len(self.nodes)
+        needs_vote = self._voter in self._members and 0 < 2 * len(terms) <= len(self.nodes)
         self.abstainer = self._voter if needs_vote and not (is_waived or is_current) else 0
         self._refused = frozenset(self.nodes).intersection(self._members if self.abstainer else ())
         self._publish()

@@ -17,14 +17,14 @@ VOTER = 3
 
 
 class Trio:
-    """Two nodes and a voter. A node in `older` is configured without the witness, like an older release."""
+    """Two nodes and a voter. A node in `unaware` has a corosync.conf without the voter, and announces nothing."""
 
-    def __init__(self, older=()):
-        self.older, self.stored, self.disk_error, self.verdicts = set(older), None, "", []
+    def __init__(self, unaware=()):
+        self.unaware, self.stored, self.disk_error, self.verdicts = set(unaware), None, "", []
         self.net = RingNetwork(1, (1, 2, VOTER), self._configure, self._perform)
 
     def _configure(self, node):
-        return replace(build_ring_config(node, (1, 2, VOTER), 300), voters=() if node in self.older else (VOTER,))
+        return replace(build_ring_config(node, (1, 2, VOTER), 300), voters=() if node in self.unaware else (VOTER,))
 
     def _perform(self, node, effect):
         if isinstance(effect, StoreWitnessTerm):
@@ -201,21 +201,37 @@ def test_an_operator_can_override_the_abstention(has_met):
     assert trio.net.node(1).quorate and trio.stored == 4
 
 
-def test_quorum_lasts_through_a_rolling_upgrade_that_begins_with_the_voter():
-    trio = Trio(older=(1, 2))
-    trio.start({1: 4, 2: 4})
-    for node, peer in ((1, 2), (2, 1)):
-        trio.crash(node)
-        assert trio.net.node(peer).quorate and trio.stored == ANY_TERM
-        trio.older.remove(node)
-        trio.start({node: 4})
-    assert trio.stored == 4
+def test_a_member_that_announces_nothing_does_not_make_the_voter_forget_its_term(trio):
+    trio.crash(2)
+    trio.report({1: 6})
+    trio.crash(1)
+    trio.unaware.add(2)
+    trio.start({2: 4})
+    assert trio.stored == 6 and trio.read_state(VOTER).is_abstaining
+    trio.crash(2)
+    trio.unaware.clear()
+    trio.start({2: 4})
+    assert not trio.net.node(2).quorate
 
 
-def test_a_voter_of_an_older_release_votes_with_any_node():
-    trio = Trio(older=(VOTER,))
+def test_a_voter_that_announces_nothing_gives_no_quorum():
+    trio = Trio(unaware=(VOTER,))
     trio.start({1: 0})
-    assert trio.net.node(1).quorate and trio.read_state(1).required_term is None
+    assert not trio.net.node(1).quorate
+    trio.start({2: 0})
+    assert trio.net.node(1).quorate
+
+
+def test_an_absent_voter_does_not_count_as_abstaining(trio):
+    trio.crash(2, VOTER)
+    assert not trio.read_state(1).is_abstaining
+
+
+def test_nodes_that_waive_the_check_get_the_vote_with_any_term(trio):
+    trio.report({1: ANY_TERM, 2: ANY_TERM})
+    trio.crash(1, 2)
+    trio.start({2: 0})
+    assert trio.net.node(2).quorate and trio.stored == ANY_TERM
 
 
 def test_an_announcement_of_release_1_5_makes_the_voter_require_its_term():

@@ -1,7 +1,7 @@
 """`cluster join`: add this host to an existing cluster.
 
-Before anything is written, it checks the target cluster, ssh access to every node, that this host is not in another
-cluster, and that its name and address are unused.
+Before anything is written, it checks the target cluster and its releases, ssh access to every node, that this host is
+not in another cluster, and that its name and address are unused.
 """
 
 from __future__ import annotations
@@ -51,6 +51,7 @@ from hashell.deploy.node_files import NodeFile, plan_files, read_files
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, note, warn
+from hashell.deploy.rolling_upgrade.version_skew import require_supported
 from hashell.deploy.sbd import host_operations as sbdmachine
 from hashell.deploy.sbd import rollout
 from hashell.deploy.sbd.setup import Setup, setup_for_joining_host
@@ -163,6 +164,7 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
         )
     contact = ssh_keys.reach(progress, contact, terminal=options.terminal)
     text = _cluster_of(contact, options.name)
+    require_supported([contact], partial(fetch_cib, contact))
     _check_own_state(text, contact)
     if options.replaces and local_hostname() not in text.names():
         raise failed(
@@ -185,7 +187,10 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
     tokens = read_files(contact, [] if found.voter else [TOKEN_FILE, locate_ledger(TOKEN_FILE)])
     users = ssh_keys.fetch_users(contact) or ssh_keys.choose_users([contact])
     apart = ssh_keys.need_exchange(contact, found.others, users)
-    return replace(found, apart=apart, files=list(tokens.values()), users=users)
+    found = replace(found, apart=apart, files=list(tokens.values()), users=users)
+    if not apart:  # Otherwise the other nodes can be asked only after the keys are exchanged.
+        require_supported(found.others, partial(fetch_cib, contact))
+    return found
 
 
 def inspect_records(joining: JoinTarget) -> JoinTarget:
@@ -371,6 +376,7 @@ def join(progress: ProgressCallback, running: LocalCluster, options: Options, jo
     """
     if joining.apart:
         _exchange_ssh_keys(progress, joining)
+        require_supported(joining.others, partial(fetch_cib, joining.contact))
     if not options.force:
         _check_reachable(joining)
     here = this_host()

@@ -128,14 +128,17 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
 
 
 def check_releases(context: Context) -> Iterator[Check]:
-    """Check that all hashell nodes have the same version, and that the running version is the installed one."""
+    """Check that all hashell nodes have the same, supported version, and that they run the installed one."""
     hosts = list(_select_hosts(context, "member", "voter").values())
     answers = version_skew.query_releases(hosts)
     installed = [each for each in answers if each.installed]
     found = [
-        Check("releases", State.PROBLEM, each.text(), each.remedy())
-        for each in version_skew.version_skew_warnings(installed)
+        Check("releases", State.PROBLEM, message, version_skew.UNSUPPORTED_HINT, node=name)
+        for name, message in version_skew.find_unsupported(installed, lambda: context.cib).items()
     ]
+    if not found:  # `cluster upgrade`, which these warnings advise, would be refused
+        warnings = version_skew.version_skew_warnings(installed)
+        found = [Check("releases", State.PROBLEM, each.text(), each.remedy()) for each in warnings]
     for name in sorted({host.name for host in hosts} - {each.name for each in answers}):
         found.append(
             Check("releases", State.UNKNOWN, f"cannot determine which release is installed on {name}", node=name)

@@ -1,6 +1,8 @@
 """The version, date and CRM feature set of this release. Package builds read them from here."""
 
 VERSION = "1.5.0"
+#: The oldest release whose nodes can share a cluster with this one.
+OLDEST_PEER = "1.5.0"
 #: The release whose tools hashell replaces. Agents choose options by the first line of `--version`.
 PACEMAKER_VERSION = "3.0.0"
 #: For the man pages and the changelogs of packages.

@@ -111,10 +111,18 @@ def test_nodes_with_a_different_key_are_named_without_revealing_its_digest() -> 
 
 def test_unreachable_node_makes_cluster_wide_checks_unknown(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
     context = pretend_live(settle(), node1=HOST, node2="no route to host")
-    monkeypatch.setattr(consistency.version_skew, "query_releases", lambda _: [Release("node1", "1.0.1")])
+    monkeypatch.setattr(consistency.version_skew, "query_releases", lambda _: [Release("node1", "1.5.0")])
     monkeypatch.setattr(host_checks, "evaluate", lambda *_: [])
     found = [*host_checks.check_hosts(context), *consistency.check_releases(context)]
     assert [(check.state, check.node) for check in found] == [(State.UNKNOWN, "node2")]
+
+
+def test_a_node_before_release_1_5_is_a_problem(settle: Settle, monkeypatch: pytest.MonkeyPatch) -> None:
+    context = pretend_live(settle(), node1=HOST, node2=HOST)
+    releases = [Release("node1", "1.5.0"), Release("node2", "1.4.1")]
+    monkeypatch.setattr(consistency.version_skew, "query_releases", lambda _: releases)
+    (found,) = consistency.check_releases(context)
+    assert (found.state, found.node, found.command) == (State.PROBLEM, "node2", "") and "1.5.0" in found.advice
 
 
 def test_fence_device_passes_if_one_other_node_can_use_it() -> None:

@@ -59,6 +59,8 @@ def upgrade(session: Session, words: Arguments) -> ExitCode:
         return abort_job(session, hosts, begun, work)
     ordered = _build_request(typed, begun, hosts)
     job = _build_job(ordered)
+    if begun is None:  # Refusing to resume could leave a node stopped.
+        version_skew.require_supported(all_hosts(session.environ()), session.connection.read_cib)
     if _CHECK in typed.flags:
         return check_job(session, hosts, job, session.options.form)
     if begun is not None and ordered != begun:
@@ -100,6 +102,7 @@ def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode
     """Install the packages of this host's release on the other hosts, one at a time. Raises HashellError."""
     hosts = all_hosts(session.environ())  # including voters
     check_names(names, hosts)
+    version_skew.require_supported(hosts, session.connection.read_cib)
     chosen = [host for host in hosts if not names or host.name in names]
     found = version_skew.query_releases(chosen)
     if newer := [one for one in found if compare_feature_sets(one.installed, VERSION) > 0]:

@@ -1,1 +1,1 @@
-"""Compatibility with every earlier release, checked by running each from git history."""
+"""Compatibility with earlier releases, checked by running each from git history."""

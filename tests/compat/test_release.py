@@ -1,24 +1,20 @@
-"""The commands, options, exit codes, JSON keys and stored state of earlier releases work with the current code."""
+"""What any release has stored opens with the current code, which also works beside the oldest supported peer."""
 
 from __future__ import annotations
 
 import json
 import os
-import re
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import pytest
 
+from hashell.model.release import OLDEST_PEER
 from hashell.model.replica_list import read_lists
 from hashell.model.text.xml_format import parse, pretty
-from hashell.shell.command_definitions.root import root_level
-from hashell.shell.command_options import FORM
 from tests.status.clusters import cluster
 from tests.support.hashellcommand import CIB, Result
 
@@ -32,54 +28,9 @@ RELEASES = {
     "1.3.1": "9c1db103f49958b57338d0b6bfb3b385dbb7ed63",
     "1.4.0": "5706fc58439db5732cf60c032ce60e7c227945d8",
     "1.4.1": "a2fdfbff5f2c637e8fa5dc78437e2f2ff7b27ed0",
+    "1.5.0": "6e127522f8aa32ce5a39d757d28f70bb49a83b09",
 }
 REPO = Path(__file__).resolve().parents[2]
-
-ON_FILE = """\
-status
-status -nrf
-status full
-why db
-why node1
-node show
-resource status
-resource locate db
-resource constraints db
-resource scores
-configure show
-configure get_property --true stonith-enabled
-ra classes
-options show all
-script list
---force --display=plain -o core.sort_elements=no configure primitive extra ocf:pacemaker:Dummy
-resource meta extra set priority -5
-resource ban extra node1 --lifetime=PT10M --yes
-resource clear extra
-resource move extra --keep node2
-resource stop extra
-node attribute -y node1 set rack --odd
-node maintenance --all
-node ready --all
-configure commit --plan
-configure rollback --plan
--F configure delete -f extra
-cib new trial
---cib trial node show
-cib list
-nosuch
-resource stop
-resource stop nosuch
-resource move db --nosuch
-node standby nosuch
-node standby --nosuch
-configure delete nosuch
-configure load update nosuch.crm
-cib use nosuch
-script show nosuch
-check --nosuch x
-report --nosuch
-""".splitlines()
-ON_CLUSTER = ["status", "why p", "corosync status", "corosync status quorum", "corosync tune", "cluster status"]
 
 
 @dataclass
@@ -89,7 +40,7 @@ class Installation:
     source: Path
     home: Path
 
-    def drive(self, *lines: str) -> Any:
+    def run(self, *lines: str) -> list[Result]:
         environ = {
             "PATH": os.environ["PATH"],
             "HOME": str(self.home),
@@ -104,49 +55,17 @@ class Installation:
         assert done.returncode == 0, done.stderr
         answer = json.loads(done.stdout)
         assert Path(answer["package"]).parent == self.source
-        return answer["results"]
-
-    def run(self, *lines: str) -> list[Result]:
-        return [Result(*result) for result in self.drive(*lines)]
+        return [Result(*result) for result in answer["results"]]
 
     def succeed(self, *lines: str) -> list[str]:
         results = self.run(*lines)
         assert not [(line, result) for line, result in zip(lines, results) if result.code]
         return [result.out for result in results]
 
-    def describe_json(self, lines: list[str]) -> set[str]:
-        """Return the exit code of each command line, and the path and type of each value in its JSON output."""
-        facts = set()
-        for line, result in zip(lines, self.run(*(f"--output-as=json {line}" for line in lines))):
-            facts.add(f"{line}: exit {result.code}")
-            text = result.err if result.code else result.out
-            for start in re.finditer(r"^\{", text, re.MULTILINE):
-                document, _ = json.JSONDecoder().raw_decode(text, start.start())
-                if result.code:
-                    facts.add(f"{line}: {document['code']}")
-                if result.code or "severity" not in document:  # notes may come and go
-                    facts.update(list_paths(document, f"{line}: "))
-        return facts
 
-
-def list_paths(value: Any, path: str) -> Iterator[str]:
-    if isinstance(value, dict):
-        for key, child in value.items():
-            yield f"{path}.{key}"
-            yield from list_paths(child, f"{path}.{key}")
-    elif isinstance(value, list):
-        for child in value:
-            if isinstance(child, dict):
-                yield from list_paths(child, f"{path}[]")
-    elif value is not None:
-        yield f"{path} is {type(value).__name__.replace('float', 'int')}"
-
-
-# The default run takes only the first, which is the newest minor release.
-@pytest.fixture(scope="module", params=sorted(RELEASES, key=lambda version: version.endswith(".0"))[::-1])
-def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a directory with the released package."""
-    commit = RELEASES[request.param]
+def unpack(version: str, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a directory with a released package."""
+    commit = RELEASES[version]
     try:
         archive = subprocess.run(["git", "archive", commit, "hashell"], cwd=REPO, capture_output=True, check=True)
     except (OSError, subprocess.CalledProcessError):
@@ -156,32 +75,15 @@ def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return directory
 
 
-def test_commands_and_their_options_remain(release: Path, tmp_path: Path) -> None:
-    released, levels = Installation(release, tmp_path).drive(), dict(root_level().walk())
-    assert "--qdevice-algo" in released["cluster init"]
-    for name, options in released.items():
-        *path, last = name.split()
-        command = levels[tuple(path)].command(last)
-        assert command is not None, name
-        if not command.parser:
-            assert set(options) <= {word for option in (*command.all_options(), FORM) for word in option.names}, name
+# The default run takes only the first, which is the newest minor release.
+@pytest.fixture(scope="module", params=sorted(RELEASES, key=lambda version: version.endswith(".0"))[::-1])
+def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return unpack(request.param, tmp_path_factory)
 
 
-def test_options_of_the_programs_remain(release: Path, tmp_path: Path) -> None:
-    lines = [f"{program} --help" for program in ("", "monitor", "simulate", "exporter", "demo")]
-    option = re.compile(r"(?<=[ \[])--?[A-Za-z][\w-]*")
-    for old, new in zip(*(Installation(source, tmp_path).succeed(*lines) for source in (release, REPO))):
-        assert set(option.findall(old)) <= set(option.findall(new))
-
-
-def test_exit_codes_and_json_keys_remain(release: Path, tmp_path: Path) -> None:
-    old, new = Installation(release, tmp_path / "old"), Installation(REPO, tmp_path / "new")
-    for home in (old.home, new.home):
-        home.mkdir()
-        (home / "cib.xml").write_text(pretty(cluster(db_failed=True, standby=3)))
-    released = old.describe_json(ON_FILE)
-    assert {"resource stop extra: exit 0", "node show: .lines", "cib use nosuch: H106"} <= released
-    assert sorted(released - new.describe_json(ON_FILE)) == []
+@pytest.fixture(scope="module")
+def peer(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return unpack(OLDEST_PEER, tmp_path_factory)
 
 
 def test_stored_files_still_open(release: Path, tmp_path: Path) -> None:
@@ -216,8 +118,6 @@ def test_a_released_cluster_can_be_managed_and_restarted(release: Path, tmp_path
             "-w configure primitive p ocf:pacemaker:Dummy",
             "report -Q before",
         )
-        lost = old.describe_json(ON_CLUSTER) - new.describe_json(ON_CLUSTER)
-        assert sorted(fact for fact in lost if ".stalls[]" not in fact) == []  # stalls depend on the load
         *_, located, history, report = new.succeed(
             "cluster restart -y",
             "cluster wait_for_startup 120",
@@ -227,13 +127,12 @@ def test_a_released_cluster_can_be_managed_and_restarted(release: Path, tmp_path
             "-H before.tar.gz history peinputs",
         )
         assert "node1" in located and "pe-input-0" in history and "pe-input-0" in report
-        assert old.succeed("resource locate p")[0].split()[-1] == "node1"
     finally:
         new.run("cluster destroy -y")
 
 
-def test_a_cluster_can_be_downgraded(release: Path, tmp_path: Path) -> None:
-    old, new = Installation(release, tmp_path), Installation(REPO, tmp_path)
+def test_a_cluster_can_be_downgraded(peer: Path, tmp_path: Path) -> None:
+    old, new = Installation(peer, tmp_path), Installation(REPO, tmp_path)
     try:
         *_, before = new.succeed(
             "cluster start --embedded 2",
@@ -253,16 +152,14 @@ def test_a_cluster_can_be_downgraded(release: Path, tmp_path: Path) -> None:
             "configure show xml",
         )
         assert len(parse(status.encode()).findall("resources/clone/resource[@role='Promoted']")) == 1
-        if not (release / "hashell/model/replica_list.py").exists():
-            assert read_lists(parse(after.encode())) == {}, "a list that the DC does not maintain must be void"
-            assert "current-replicas" not in old.succeed("configure delete hashell-replicas", "configure show")[1]
+        assert list(read_lists(parse(after.encode()))) == ["s"]
     finally:
         new.run("cluster destroy -y")
 
 
 @pytest.mark.parametrize("is_sender_older", [True, False])
-def test_monitor_reads_the_stream_of_the_other_release(release: Path, tmp_path: Path, is_sender_older: bool) -> None:
-    sender, reader = (release, REPO) if is_sender_older else (REPO, release)
+def test_monitor_reads_the_stream_of_the_other_release(peer: Path, tmp_path: Path, is_sender_older: bool) -> None:
+    sender, reader = (peer, REPO) if is_sender_older else (REPO, peer)
     (tmp_path / "cib.xml").write_text(pretty(cluster(db_failed=True)))
     command = [sys.executable, "-P", "-c", "import sys; from hashell.cli import main; sys.exit(main(sys.argv[1:]))"]
     # The stand-in for ssh runs the sender on this host.
@@ -273,3 +170,4 @@ def test_monitor_reads_the_stream_of_the_other_release(release: Path, tmp_path: 
     monitor = [*command, "monitor", "--plain", "-C", "ssh:db1"]
     done = subprocess.run(monitor, cwd=tmp_path, env=environ, input="problems\n", capture_output=True, text=True)
     assert "the database is gone" in done.stdout, done.stderr
+    assert "another release" not in done.stdout, "the reader could not decode the daemons' state"

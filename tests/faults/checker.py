@@ -20,7 +20,7 @@ from tests.faults import client
 from tests.faults.cluster import DISK, Cluster
 from tests.faults.configuration import SERVICES
 from tests.faults.plan import DAEMONS, Round
-from tests.faults.topology import GUEST, OLD_RELEASE, PEER, REMOTE
+from tests.faults.topology import GUEST, PEER, REMOTE
 from tests.faults.workload import Workload
 from tests.lab.harness.oracle import uptime
 from tests.lab.harness.waiting_clients import SHARED_SECONDS, Wait
@@ -143,8 +143,7 @@ class Checker:
     def list_daemons(self) -> dict[str, int | None]:
         """Return the process id of each daemon of the cluster. A guest node's daemon ends with its resource."""
         topology = self._cluster.topology
-        daemons = {node: DAEMONS for node in topology.members if not topology.runs_pacemaker(node)}
-        daemons |= {node: (*DAEMONS, "tickle") for node in daemons if (node, topology.peer) != (PEER, OLD_RELEASE)}
+        daemons = {node: (*DAEMONS, "tickle") for node in topology.members if not topology.runs_pacemaker(node)}
         daemons |= dict.fromkeys(topology.voters, ("membership",))
         daemons |= {REMOTE: ("remoted",)} if REMOTE in topology.remotes else {}
         find = self._cluster.find_daemon
@@ -410,7 +409,7 @@ class Checker:
 
     def _find_internal_errors(self) -> Iterator[str]:
         for node in self._cluster.hosts:
-            for name in () if (node, self._cluster.topology.peer) == (PEER, OLD_RELEASE) else _LOGS:
+            for name in _LOGS:
                 text = self._cluster.read_stored(node, name)
                 errors = _INTERNAL_ERROR.findall(text, self._log_offsets[node, name])
                 self._log_offsets[node, name] = len(text)

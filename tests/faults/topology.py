@@ -12,7 +12,7 @@ from tests.support.combinations import TOKENS, draw_options, label_options, leav
 #: The host numbers of the remote node, the guest node and the quorum server. Members and voters count from 1.
 REMOTE, GUEST, QNETD = 7, 8, 9
 #: The member that may run another stack, and the choices for it.
-PEER, OLD_RELEASE, PACEMAKER = 2, "73b91cb4", "pacemaker"
+PEER, OLD_RELEASE, PACEMAKER = 2, "6e127522", "pacemaker"
 
 #: The members and the third vote of each layout.
 _LAYOUTS = {

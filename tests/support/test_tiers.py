@@ -32,6 +32,7 @@ def test_fast_tier_has_no_tests_for_the_full_run():
 def test_sample_has_one_variant_of_each_test_and_the_full_run_has_the_rest():
     sample = collect("tests/compat", "--tier=live", "-m", "not full")
     rest = collect("tests/compat", "--tier=live", "-m", "full")
-    assert rest and sorted(sample + rest) == sorted(collect("tests/compat"))
-    assert sorted(test.partition("[")[0] for test in sample) == sorted({test.partition("[")[0] for test in rest})
+    every = collect("tests/compat")
+    assert rest and sorted(sample + rest) == sorted(every)
+    assert sorted(test.partition("[")[0] for test in sample) == sorted({test.partition("[")[0] for test in every})
     assert collect("tests/compat", "--tier=fast", "--tier=offline") == []

@@ -8,15 +8,14 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.release import VERSION
+from hashell.model.release import OLDEST_PEER
 from tests.compat.test_release import RELEASES
 from tests.lab.databases.recipes import RECIPES
 from tests.lab.databases.scenario import Scenario
-from tests.lab.harness.packaged import apt, offer, offer_revision
+from tests.lab.harness.packaged import NEXT, apt, offer, offer_revision
 
 pytestmark = pytest.mark.usefixtures("lab")
 
-PREVIOUS = "1.4.0"
 CALL_TOOL = """tool=$(echo /usr/lib/hashell/lib/*/site-packages/hashell/agenttools/bin/crm_resource)
 while [ -e /run/calling ]; do HASHELL_PYTHON=/usr/lib/hashell/bin/python3 $tool --version || exit; done"""
 
@@ -34,8 +33,12 @@ def expect_working_tools(host):
     assert calls.result().returncode == 0, calls.result().stderr
 
 
+def read_version(host):
+    return host.run("hashell", "--version", check=True).stdout.splitlines()[0]
+
+
 def list_upgraded(scenario):
-    return [host for host in scenario.hosts if VERSION in host.run("hashell", "--version", check=True).stdout]
+    return [host for host in scenario.hosts if OLDEST_PEER not in read_version(host)]
 
 
 def fail_over(scenario):
@@ -45,7 +48,7 @@ def fail_over(scenario):
 
 def upgrade_first_node(scenario, first):
     for host in scenario.hosts:
-        offer(host)
+        offer(host, NEXT)
     with scenario.expect_no_interruption(), expect_working_tools(first):
         apt(first, "install", "hashelld")
     assert list_upgraded(scenario) == [first]
@@ -60,8 +63,8 @@ def upgrade_other_nodes(scenario, first):
 
 
 def downgrade(scenario, host, recipe):
-    offer_revision(host, RELEASES[PREVIOUS])
-    packages = [f"{name}={PREVIOUS}*" for name in recipe.packages if name.startswith("hashell")]
+    offer_revision(host, RELEASES[OLDEST_PEER])
+    packages = [f"{name}={OLDEST_PEER}*" for name in recipe.packages if name.startswith("hashell")]
     daemon = host.run("systemctl", "show", "--property=MainPID", "hashelld", check=True).stdout
     with scenario.expect_no_interruption(), expect_working_tools(host):
         print(apt(host, "install", "--allow-downgrades", *packages))
@@ -70,9 +73,8 @@ def downgrade(scenario, host, recipe):
 
 
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize("release", ["1.3.0", PREVIOUS])
-def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss(release):
-    with Scenario.start(replace(RECIPES["paf"], revision=RELEASES[release])) as scenario:
+def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss():
+    with Scenario.start(replace(RECIPES["paf"], revision=RELEASES[OLDEST_PEER])) as scenario:
         first = scenario.primary
         upgrade_first_node(scenario, first)
 
@@ -87,9 +89,12 @@ def test_an_upgrade_interrupts_no_write_and_mixed_releases_survive_a_power_loss(
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", ["paf", "pgsql"])
 def test_a_downgrade_and_a_second_upgrade_lose_no_write(name):
-    """The old release ignores the list of current replicas, so the list is outdated when the new release returns."""
     recipe = RECIPES[name]
-    with Scenario.start(recipe) as scenario:
+    with Scenario.start(replace(recipe, revision=RELEASES[OLDEST_PEER])) as scenario:
+        first = scenario.primary
+        upgrade_first_node(scenario, first)
+        upgrade_other_nodes(scenario, first)
+
         downgrade(scenario, scenario.primary, recipe)
         fail_over(scenario)
 

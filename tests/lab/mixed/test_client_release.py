@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import time
 
+from hashell.model.release import OLDEST_PEER
 from tests.lab.harness import peerlab, release
 from tests.lab.harness.fencing import mon
 from tests.lab.harness.peerlab import HOME, Host, wait_for
@@ -30,7 +31,7 @@ def test_other_stacks_are_undisturbed_by_the_lists_and_the_current_nodes_release
     peerlab.boot_ours(first, 4)
     peerlab.boot_ours_with_systemd(second, 4)
     peerlab.make_ours(older, 4)
-    release.install_release(older, "1.3.0")
+    release.install_release(older, OLDEST_PEER)
     peerlab.start_ours(older)
     wait_for("all nodes", lambda: "Online: [ node1 node2 node3 node4 ]" in mon(first))
     first.write("/root/service.crm", SERVICE)
@@ -65,7 +66,7 @@ def test_lists_pass_to_and_from_an_older_tickle_daemon(lab: None) -> None:
     hosts = _, older, last = Host(1), Host(2), Host(3)
     for host in hosts:
         peerlab.make_ours(host, 3)
-    release.install_release(older, "1.4.0")
+    release.install_release(older, OLDEST_PEER)
     for host in hosts:
         peerlab.start_ours(host)
     wait_for("all nodes", lambda: "Online: [ node1 node2 node3 ]" in mon(last))

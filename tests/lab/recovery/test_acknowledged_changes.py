@@ -11,6 +11,7 @@ from lxml import etree
 
 from hashell.model.cib.version import CibVersion
 from hashell.model.exit_codes import ExitCode
+from hashell.model.release import OLDEST_PEER
 from tests.lab.harness import peerlab
 from tests.lab.harness.mixed_cluster import NEW, OURS, MixedCluster, ask
 from tests.lab.harness.peerlab import Host, wait_for
@@ -32,7 +33,7 @@ class Cluster(MixedCluster):
 
     def start(self, host: Host) -> None:
         if self.has_release and host.number == 3:
-            install_release(host, "1.0.0")
+            install_release(host, OLDEST_PEER)
         super().start(host)
 
     def wait_until_merged(self) -> None:
@@ -103,8 +104,8 @@ def test_quorate_partition_wins_a_merge(cluster: Cluster) -> None:
     add_resource(second, "kept")
     add_resource(third, "discarded")
     third.run("cibadmin", "--modify", "--xml-text", '<cib epoch="500"/>', check=True)
-    is_current = cluster.kinds[3] == OURS and not cluster.has_release
-    if is_current:
+    runs_hashell = cluster.kinds[3] == OURS
+    if runs_hashell and not cluster.has_release:
         assert third.run("hashell", "resource", "stop", "db").returncode == 11
         assert (
             "no quorum" in third.run("hashell", "--accept-risk=no-quorum", "resource", "stop", "db", check=True).stderr
@@ -112,15 +113,15 @@ def test_quorate_partition_wins_a_merge(cluster: Cluster) -> None:
     reconnect(cluster, third)
     assert read_cib(third).xpath("//primitive/@id") == ["db", "kept"]
     assert read_cib(third).xpath("//ticket_state/@granted") == ["false"]
-    if is_current:
+    if runs_hashell:
         (path,) = etree.fromstring(ask(third, "cibadmin", "-Q", "--xpath", "/storage-report")).xpath("//@path")
         assert 'id="discarded"' in third.read(path)
         assert path in first.run("hashell", "status").stdout
     else:
-        check_legacy_member_follows_the_term(cluster)
+        check_pacemaker_member_follows_the_term(cluster)
 
 
-def check_legacy_member_follows_the_term(cluster: Cluster) -> None:
+def check_pacemaker_member_follows_the_term(cluster: Cluster) -> None:
     """Commit while node3 hangs, which raises the term. It must apply the increments when it continues."""
     first, _, third = cluster.hosts
     term = CibVersion.of(read_cib(third)).admin_epoch

@@ -1,23 +1,25 @@
-"""A rolling upgrade from release 1.0.0, with a node failure while that version is still the DC."""
+"""A rolling upgrade from the oldest supported release, with a node failure while that release is still the DC."""
 
 from __future__ import annotations
 
+from hashell.deploy.rolling_upgrade.install_wheel import FILES
+from hashell.model.release import OLDEST_PEER
 from tests.lab.harness.fault_lab import FaultLab
-from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.peerlab import HOST_LIB, Host, wait_for
 from tests.lab.harness.release import install_checkout, install_release
 
 
 class Cluster(FaultLab):
-    """Hosts boot release 1.0.0 until they are upgraded."""
+    """Hosts boot the oldest supported release until they are upgraded."""
 
     upgraded: frozenset[str] = frozenset()
 
     def prepare(self, host: Host) -> None:
         if host.name not in self.upgraded:
-            install_release(host, "1.0.0")
+            install_release(host, OLDEST_PEER)
 
     def _watch(self, host: Host) -> None:
-        # The watcher imports modules that release 1.0.0 lacks.
+        # The watcher imports modules that the release may lack.
         if host.name in self.upgraded:
             super()._watch(host)
 
@@ -30,7 +32,9 @@ class Cluster(FaultLab):
         self._watch(host)
 
     def count_versions(self) -> int:
-        return len({host.run("hashell", "--version", check=True).stdout for host in self.hosts})
+        """Count the different installations by their files, because a checkout may keep the release's number."""
+        command = f"cd {HOST_LIB} && {FILES} | sha256sum"
+        return len({host.run("sh", "-c", command, check=True).stdout for host in self.hosts})
 
 
 def test_rolling_upgrade_keeps_resources_and_commits(lab):

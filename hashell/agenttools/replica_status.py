@@ -37,7 +37,7 @@ async def write_committed(cib: CibClient, write: Callable[[], Awaitable[object]]
 
 
 async def _is_committed(cib: CibClient) -> bool:
-    """Wait for the commit of the present CIB. Pacemaker and older releases answer at once."""
+    """Wait for the commit of the present CIB. Pacemaker and release 1.5 answer at once."""
     try:
         await cib.call("ping", section=COMMIT)
     except CibError as error:

@@ -124,7 +124,7 @@ class Cluster(ABC):
     async def storage_reports(self) -> list[StorageReport]:
         """Ask the online nodes whether they can write the CIB to disk, and return the reports that arrive in time.
 
-        Pacemaker and older hashell releases do not report.
+        Pacemaker does not report.
         """
         return []
 

@@ -22,7 +22,7 @@ _TIMEOUT = 2.0
 async def read_faults(source: Source) -> tuple[ActiveFault, ...]:
     """Return the active faults of all members, or () if the attribute manager does not answer.
 
-    Nodes that run Pacemaker or an older release publish none, but relay those of the others.
+    Nodes that run Pacemaker publish none, but relay those of the others.
     """
     if not isinstance(source, LiveSource):
         return ()

@@ -253,7 +253,7 @@ class LiveCluster(Cluster):
     async def _note_missing_quorum(self) -> None:
         """Record a warning if a change was made in a partition without quorum.
 
-        The CIB managers of Pacemaker and of older hashell releases do not send this warning themselves.
+        Pacemaker's CIB manager does not send this warning itself.
         """
         cib = self._cib.cib
         if not self._caveats and cib is not None and cib.get("have-quorum") == "0" and await self.lacks_quorum():

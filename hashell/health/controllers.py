@@ -1,7 +1,6 @@
 """Health check of the controllers' states.
 
-A controller of hashell 1.0 can stay in S_RECOVERY, where it refuses all actions. The DC reports refusals, but only
-while it needs an action there, and not if it runs that release itself.
+A controller in S_RECOVERY refuses all actions. The DC reports refusals, but only while it needs an action there.
 """
 
 from __future__ import annotations

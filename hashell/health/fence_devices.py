@@ -140,7 +140,7 @@ def _query_over_ssh(host: Host, device: str, target: str) -> tuple[State, str]:
             state, reason = json.loads(last_line(result.stdout))
             return State(state), printable(str(reason))
         except (ValueError, TypeError):
-            # Pacemaker and older releases can only monitor the device as a whole.
+            # Pacemaker can only monitor the device as a whole.
             result = host.run(path + shlex.join(["stonith_admin", f"--timeout={_TIMEOUT:.0f}", "--query", device]))
     except HashellError as error:
         return State.UNKNOWN, error.diagnostics[0].text()

@@ -97,7 +97,7 @@ def encode_waits(waits: Iterable[Wait]) -> etree._Element:
 
 
 def decode_waits(reply: etree._Element) -> tuple[Wait, ...]:
-    """Parse the DC's reasons for delaying work from its ping reply. Pacemaker and hashell 1.0 send none."""
+    """Parse the DC's reasons for delaying work from its ping reply. Pacemaker sends none."""
     return tuple(
         Wait(
             element.get("reason", ""),

@@ -29,7 +29,7 @@ _SETTING_LISTS = ("property", "rsc_defaults", "op_defaults", "node")
 def base_path(shadow: Path) -> Path:
     """Return the file that records the live configuration from which a shadow CIB was copied.
 
-    It is separate and hidden, so that Pacemaker's tools and older releases can still use the shadow CIB.
+    It is separate and hidden, so that Pacemaker's tools can still use the shadow CIB.
     """
     return shadow.with_name(f".{shadow.name}.base")
 

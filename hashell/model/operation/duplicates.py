@@ -1,7 +1,7 @@
 """Resources that are active on several nodes at once, and the records that remain after their recovery. No I/O.
 
 The DC writes an `<active_twice>` element directly below `<status>`, and a cleanup deletes it. There it outlives joins,
-fencing and elections, and changing it aborts no transition. Pacemaker and older releases ignore it.
+fencing and elections, and changing it aborts no transition. Pacemaker ignores it.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ one of two forms, both of which Pacemaker ignores:
 - An `<lrm_resource>` with a mark and no results replaces an erased history. The next result ends it.
 - An element beside the history stands for an operation that the node does not report itself, such as a migration
   towards it. The node's older results say nothing about that operation, so the DC deletes the element explicitly.
-  A DC that runs Pacemaker or an older hashell does not. For that case, the record of a migration has the node's highest
+  A DC that runs Pacemaker does not. For that case, the record of a migration has the node's highest
   call id, and a successful stop with a higher one ends it.
 
 See rule R6 in docs/internals/controller.md.

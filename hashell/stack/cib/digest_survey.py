@@ -1,7 +1,7 @@
 """Collects the CIB digests of all members for a local client, such as a DC that completes a join. No I/O.
 
 The request to the members is a broadcast ping. Each receives it after the same sequence of changes, so equal CIBs give
-equal digests even while updates continue. Pacemaker and older hashell releases answer it too.
+equal digests even while updates continue. Pacemaker answers it too.
 """
 
 from __future__ import annotations

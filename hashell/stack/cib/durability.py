@@ -105,7 +105,7 @@ class Durability:
         """Return whether a partition without a majority may raise `admin_epoch` so that its CIB wins a later merge.
 
         This is done only to protect the state of geo cluster tickets, which a restarted node's CIB lacks. The local CIB
-        must be up to date. No member may run Pacemaker or an older hashell release, because such a member could never
+        must be up to date. No member may run Pacemaker, because such a member could never
         catch up with the new value.
         """
         has_tickets = self._cib.document.find("status/tickets/*") is not None

@@ -1,4 +1,4 @@
-"""Repeats the transfer of a CIB that a Pacemaker or older hashell peer sent without an announcement. No I/O.
+"""Repeats the transfer of a CIB that a Pacemaker peer sent without an announcement. No I/O.
 
 Such a copy lacks the changes that were delivered while it was in transit, and the receiver cannot know which these
 were. Its sender keeps them. A patch made from the adopted copy would then apply only on this node, whose higher epoch

@@ -1,4 +1,4 @@
-"""Sends the local CIB to Pacemaker and older hashell peers whose CIB is outdated. No I/O.
+"""Sends the local CIB to Pacemaker peers whose CIB is outdated. No I/O.
 
 Such a peer keeps incrementing the version of its outdated CIB. Its version may overtake the local one, and the peer
 then rejects the local CIB as too old. In that case the local epoch is raised above the peer's, with a patch that does
@@ -31,7 +31,7 @@ class _Resync:
 
 
 class PacemakerResyncs:
-    """Sends the local CIB to Pacemaker and older hashell peers whose copy is outdated.
+    """Sends the local CIB to Pacemaker peers whose copy is outdated.
 
     A peer rejects the CIB if its own copy has a higher version number. The local epoch is then raised and the CIB is
     sent again, a limited number of times.

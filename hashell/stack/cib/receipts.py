@@ -1,8 +1,8 @@
 """Receipts: messages in which a CIB manager reports which CIB it has, and whether it is on disk. No I/O.
 
 A node asks for receipts with a broadcast. Every member receives it after the same sequence of CIB changes, so the
-answers are comparable. The broadcast is a CIB ping, so Pacemaker and older hashell releases answer it too, but they
-report only their CIB version.
+answers are comparable. The broadcast is a CIB ping, so Pacemaker nodes answer it too, but they report only their CIB
+version.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Receipt:
 
     @property
     def is_pacemaker(self) -> bool:
-        """Whether the node runs Pacemaker or an older release, which reports neither a digest nor its disk state."""
+        """Whether the node runs Pacemaker, which reports neither a digest nor its disk state."""
         return not self.fingerprint
 
 

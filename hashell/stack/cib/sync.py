@@ -145,7 +145,7 @@ class Sync:
     def _answered(self, sender: str, answer: etree._Element, root: etree._Element, equal: bool) -> list[Effect]:
         """Start any CIB synchronization that a newly joined peer needs, based on the version in its ping reply.
 
-        This is for peers that run Pacemaker or an older hashell release. They report their current CIB version, which
+        This is for peers that run Pacemaker. They report their current CIB version, which
         may have advanced since they joined.
         """
         theirs, ours, then = (

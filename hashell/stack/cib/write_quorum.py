@@ -130,7 +130,7 @@ class WriteQuorum:
     def capable(self) -> int:
         """The number of cluster members that may be able to confirm storing a CIB with a raised `admin_epoch`.
 
-        Members known to run Pacemaker or an older hashell release cannot, and are not counted.
+        Members known to run Pacemaker cannot, and are not counted.
         """
         return len(self.partition.members) - len(self.from_pacemaker)
 

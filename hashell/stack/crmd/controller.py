@@ -9,7 +9,7 @@ actions, using:
 - `scheduler_client/`, `transition/`, `fencing/`: computing and executing transitions
 - `executor/`, `remote/`: resource operations on this node and on the remote nodes it connects
 - `failover/`: precomputed failover plans, and recovery after a fencing lease expired
-- `compat/`: behaviour that only Pacemaker and older releases need
+- `compat/`: behaviour that only Pacemaker peers need
 - `startup.py`, `messages.py`: start-up, shutdown requests and message routing
 
 A turn is one call of an input method. It drains the queue of state machine inputs and returns the effects. No effect

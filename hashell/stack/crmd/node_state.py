@@ -97,7 +97,7 @@ class NodeStates:
     def verify_shutdown(self, peer: Peer) -> None:
         """Check in the CIB whether a node whose controller has just exited has completed its shutdown.
 
-        Pacemaker and older releases do not record their own exit, and the DC that ordered it may exit before it does.
+        Pacemaker does not record its own exit, and the DC that ordered it may exit before it does.
         """
         left = peer.left
 

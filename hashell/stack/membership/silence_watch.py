@@ -2,7 +2,7 @@
 
 The local fencer names the nodes about which it can ask, and answers each published silence. An idle ring holds its
 token for seconds, and a late one does not show which node has it, so the members exchange probes. A probe is a hold
-cancel for a ring without a representative, which Corosync and older releases ignore. See docs/internals/membership.md.
+cancel for a ring without a representative, which Corosync ignores. See docs/internals/membership.md.
 """
 
 from __future__ import annotations

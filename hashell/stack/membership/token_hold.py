@@ -5,7 +5,7 @@ A member asks only if its own count of rotations shows that the ring is idle. If
 member expects, that member's messages would have to wait for the hold timer. The token is therefore held early only
 after every member has announced that it supports this. Each member announces it once per membership.
 
-The announcement is a CPG message to a group without members. Corosync and older hashell releases drop it silently.
+The announcement is a CPG message to a group without members. Corosync drops it silently.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Switches a node on again after the `off` of a reboot has been reported. No I/O.
 
 Recovery needs only the `off`, so the `on` is not part of the fencing operation. Every fencer keeps a record of each
-outstanding `on`, and sends its records with its greetings, which Pacemaker and older releases ignore. One fencer at a
+outstanding `on`, and sends its records with its greetings, which Pacemaker ignores. One fencer at a
 time, the runner, executes the `on`. After a failure, or when the runner leaves, the first claim that CPG delivers
 selects the next runner. A record ends when the `on` succeeds, the node returns, or a later fencing supersedes it.
 

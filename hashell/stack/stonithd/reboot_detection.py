@@ -41,7 +41,7 @@ class Process(NamedTuple):
     def is_successor_of(self, mark: str) -> bool:
         """Return whether `mark` names an earlier fencer of the same hashelld process.
 
-        An id begins with `SUPERVISOR/`, which changes each time hashelld starts. Older releases omit that part.
+        An id begins with `SUPERVISOR/`, which changes each time hashelld starts.
         """
         supervisor, separator, _ = self.mark.partition("/")
         return bool(supervisor and separator) and mark != self.mark and mark.startswith(f"{supervisor}/")
@@ -49,7 +49,7 @@ class Process(NamedTuple):
     def has_rebooted_since(self, mark: str | None) -> bool:
         """Return whether this fencer's node has rebooted since the fencer process with the id `mark` ran on it.
 
-        An id ends with `@BOOT`, where BOOT changes each time the host boots. Ids from hashell 1.0.0 and from
+        An id ends with `@BOOT`, where BOOT changes each time the host boots. Ids from
         embedded cluster nodes lack the BOOT part. For those, a different id counts as a reboot, unless only the fencer
         was restarted.
         """

@@ -308,8 +308,7 @@ class SelfFencing:
         cannot guarantee this must stop after a grace period. `guarded` means that sbd or hashell feeds this node's
         watchdog.
 
-        Pacemaker peers are recognized by sending no watchdog information. Older hashell releases send none either, but
-        their clusters have `have-watchdog=false`, which disables this check.
+        Pacemaker peers are recognized by sending no watchdog information.
         """
         others = any(name.lower() in self._told and self._told[name.lower()] is None for name in members)
         in_time = guarded and self.resets_in <= self.waiting_ms

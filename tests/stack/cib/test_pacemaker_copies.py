@@ -21,7 +21,7 @@ ALL_NODES = ["n1", "n2", "n3"]
 
 
 class Unannounced(Older):
-    """A manager of an older release, which copies its CIB as soon as it processes a sync request."""
+    """Pacemaker's CIB manager, which copies its CIB as soon as it processes a sync request."""
 
     repeats_host = False
 

@@ -136,7 +136,7 @@ def test_bump_erase_and_upgrade_do_not_advance_a_stale_epoch() -> None:
 
 
 class Older(CibCore):
-    """A manager of an older release, which treats greetings as pings."""
+    """Pacemaker's CIB manager, which treats greetings as pings."""
 
     def peers(self, names: Sequence[str], now: float, fallen: Sequence[int] = ()) -> list[Effect]:
         super().peers(names, now, fallen)
@@ -153,7 +153,7 @@ class Older(CibCore):
 
 
 def come(net: Network, document: etree._Element) -> None:
-    """Rejoin n1 with an older release and this CIB, stopping before its answer to the greeting is delivered."""
+    """Rejoin n1 with Pacemaker and this CIB, stopping before its answer to the greeting is delivered."""
     net["n1"].core = Older("n1", document)
     for name in ("n2", "n3"):
         net[name].run(net[name].core.peers(["n2", "n3"], net.now))

@@ -1,1 +1,1 @@
-"""Behaviour that only Pacemaker peers and older hashell releases need."""
+"""Behaviour that only Pacemaker peers need."""

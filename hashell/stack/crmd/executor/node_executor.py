@@ -264,7 +264,7 @@ class NodeExecutor:
     def cancel_migrations(self, target: str) -> None:
         """Cancel the migrations to a node whose fencing is confirmed, because they may hang until their timeout.
 
-        The executors of Pacemaker and of hashell 1.4.0 and older refuse, and the migration then ends by itself.
+        Pacemaker's executor refuses, and the migration then ends by itself.
         """
         for token, op in list(self.state.running.items()):
             resource = self.state.resources.get(op.resource)

@@ -123,7 +123,7 @@ class RemoteNodeManager:
     def _take_over_history(self, connection: Connection, uptime: float, start_state: str) -> None:
         """Continue a remote node's history, unless it belongs to an executor that has restarted since."""
         executor, known = self._executor(connection.name), self.ctx.remote(connection.name)
-        # Pacemaker and older releases record no uptime, but the executor was running when they reported connecting.
+        # Pacemaker records no uptime, but the executor was running when it reported connecting.
         connected_for = self.ctx.now - known.announced if known is not None and known.announced is not None else 0.0
 
         def adopt(rc: int, history: etree._Element | None) -> None:

@@ -1,6 +1,6 @@
 """A CIB manager's report of failed or stalled disk writes and discarded configurations.
 
-Pacemaker and older hashell releases answer the query for it with "not found".
+Pacemaker answers the query for it with "not found".
 """
 
 from __future__ import annotations

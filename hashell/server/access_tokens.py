@@ -1,4 +1,4 @@
-"""The file of access tokens. It stores only hashes, which cannot be used to log in."""
+"""Access tokens and their file. The file stores only hashes, which cannot be used to log in."""
 
 from __future__ import annotations
 
@@ -69,6 +69,26 @@ def derive_session_secret(secret: str) -> str:
     return hmac.new(secret.encode(), b"session", "sha256").hexdigest()
 
 
+def generate_secret() -> str:
+    return f"hashell_{secrets.token_hex(32)}"
+
+
+def _build_token(name: str, secret: str, access: str, user: str = "", days: int = 0) -> Token:
+    now = int(time.time())
+    expires = now + days * 86400 if days else 0
+    return Token(name, user, access, now, expires, hash_secret(secret), hash_secret(derive_session_secret(secret)))
+
+
+class TemporaryToken:
+    """A single token that exists only in this process, in place of a token file."""
+
+    def __init__(self, name: str, secret: str, access: str) -> None:
+        self._token = _build_token(name, secret, access)
+
+    def load(self) -> tuple[Token, ...]:
+        return (self._token,)
+
+
 class TokenStore:
     """The HTTP API's access tokens, kept in a file that is reread when it changes. Methods raise HashellError."""
 
@@ -107,14 +127,12 @@ class TokenStore:
             raise failed(f"ACLs do not apply to {user}", "omit --user, or name an acl_target", reason="invalid-value")
         if user and fence:
             raise failed("ACLs cannot grant fencing", "omit --user or --fence", reason="invalid-value")
-        secret, now = f"hashell_{secrets.token_hex(32)}", int(time.time())
+        secret = generate_secret()
         access = FENCE if fence else WRITE if write else PLAN if plan else READ
-        expires = now + days * 86400 if days else 0
-        token = Token(name, user, access, now, expires, hash_secret(secret), hash_secret(derive_session_secret(secret)))
         with self._edit() as tokens:
             if name in tokens:
                 raise failed(f"a token named {name} exists", "revoke it, or choose another name", reason="token-exists")
-            tokens[name] = token
+            tokens[name] = _build_token(name, secret, access, user, days)
         return secret
 
     def revoke(self, name: str) -> None:

@@ -29,9 +29,12 @@ _BROWSER_HEADERS = {
 log = logging.getLogger(__name__)
 
 
-def create_app(services: Services) -> web.Application:
-    """Create the aiohttp application for the server's main port, with the API and the web console."""
-    app = _assemble(services, ROUTES)
+def create_app(services: Services, *, with_checks: bool = True) -> web.Application:
+    """Create the aiohttp application for the server's main port, with the API and the web console.
+
+    Without the checks for load balancers, nothing about the cluster can be read without a token.
+    """
+    app = _assemble(services, [route for route in ROUTES if with_checks or route not in CHECKS])
     document = build_document()
 
     async def get_document(_request: web.Request) -> web.Response:

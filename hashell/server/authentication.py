@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from hashell.model.cib.revoked_tokens import identify_token
 from hashell.model.diagnostics import HashellError
 from hashell.server import request_limits
-from hashell.server.access_tokens import Token, TokenStore, derive_session_secret, hash_secret
+from hashell.server.access_tokens import TemporaryToken, Token, TokenStore, derive_session_secret, hash_secret
 from hashell.server.responses import HttpError
 
 _TRACKED_ADDRESSES = 10_000
@@ -50,7 +50,7 @@ def is_same_secret(given: str, expected: str) -> bool:
 
 def require_login(message: str) -> HttpError:
     """Return the error for missing or invalid credentials."""
-    remedy = "use a token from: hashell serve token create NAME"
+    remedy = "use the token that `hashell monitor --web` printed, or one from: hashell serve token create NAME"
     return HttpError(401, "unauthenticated", message, remedy, headers={"WWW-Authenticate": "Bearer"})
 
 
@@ -62,7 +62,7 @@ class Authenticator:
     """Authenticates HTTP clients by bearer token or session cookie. Methods raise HttpError to refuse one."""
 
     def __init__(
-        self, store: TokenStore, clock: Callable[[], float] = time.time, revoked: Collection[str] = ()
+        self, store: TokenStore | TemporaryToken, clock: Callable[[], float] = time.time, revoked: Collection[str] = ()
     ) -> None:
         """`revoked` holds the ids of tokens to refuse although the file contains them, and may change later."""
         self._store, self._clock, self._revoked = store, clock, revoked

@@ -1,4 +1,4 @@
-"""`hashell serve`: runs the server or a token command."""
+"""Entry points of `hashell serve`, of its token commands and of `hashell monitor --web`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from hashell.client.diagnostics import HostChanged, failed
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource, Source, find_source
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.server.access_tokens import Token, TokenStore, default_token_file
@@ -58,15 +58,35 @@ def _parse_server_options(argv: list[str]) -> argparse.Namespace:
     return options
 
 
-def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenStore, demo: DemoSite | None) -> int:
+def run_console(options: argparse.Namespace, source: Source) -> int:
+    """Run the web console with the options of `hashell monitor --web`, and return the exit code.
+
+    Raises HashellError if it cannot start.
+    """
+    if not _prepare_process():
+        return int(ExitCode.NOT_INSTALLED)
+    from hashell.server.lifecycle import serve_console
+
+    asyncio.run(serve_console(options, source))
+    return 0
+
+
+def _prepare_process() -> bool:
+    """Set up the server's log. Return False, after printing an error, if a library of the `serve` extra is missing."""
     if missing := [name for name in _LIBRARIES if importlib.util.find_spec(name) is None]:
         commands = " && ".join(map(install_command, missing))
         print(f"error: the server needs {' and '.join(missing)}; install with: {commands}", file=sys.stderr)
+        return False
+    logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s")
+    logging.getLogger("hashell.server").setLevel(logging.INFO)
+    return True
+
+
+def _run_server(options: argparse.Namespace, source: LiveSource, store: TokenStore, demo: DemoSite | None) -> int:
+    if not _prepare_process():
         return int(ExitCode.NOT_INSTALLED)
     from hashell.server.lifecycle import serve
 
-    logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s")
-    logging.getLogger("hashell.server").setLevel(logging.INFO)
     # The event loop waits this long for each busy worker after every system call, and role checks expire meanwhile.
     sys.setswitchinterval(_SWITCH_SECONDS)
     asyncio.run(serve(options, source, store, demo))

@@ -18,11 +18,11 @@ from aiohttp import web
 from hashell import api
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.host import read_local_node_name
-from hashell.client.sources import LiveSource
+from hashell.client.sources import LiveSource, Source
 from hashell.grammar.configuration import Configuration
 from hashell.operations import caller as operations
 from hashell.server import request_limits
-from hashell.server.access_tokens import FENCE, WRITE
+from hashell.server.access_tokens import FENCE, PLAN, WRITE
 from hashell.server.authentication import Authenticator, Caller, is_same_secret, require_login
 from hashell.server.change_history import Authors
 from hashell.server.demo_site import DemoSite
@@ -43,13 +43,14 @@ log = logging.getLogger(__name__)
 class Services:
     """The objects that all HTTP request handlers share, such as the authenticator and the worker threads."""
 
-    source: LiveSource
+    source: Source
     authenticator: Authenticator
     watcher: Watcher
     gate: RoleGate
     allows_changes: bool = False
     is_behind_proxy: bool = False
     demo: DemoSite | None = None
+    allows_edits: bool = True  #: if false, the only changes are actions, which cannot make a node run a new program
     is_stopping: bool = False
     authors: Authors = field(default_factory=Authors)
     # Separate from the default executor, so that slow requests cannot make the role monitor wait for a thread.
@@ -58,7 +59,8 @@ class Services:
 
     @cached_property
     def node(self) -> str:
-        return read_local_node_name(self.source.settings)
+        """The name of the served node, or a description of the served file."""
+        return read_local_node_name(self.source.settings) if isinstance(self.source, LiveSource) else str(self.source)
 
     def may_change(self, caller: Caller) -> bool:
         return self.allows_changes and caller.token.allows(WRITE)
@@ -104,6 +106,8 @@ def require_access(request: web.Request, access: str) -> None:
         raise HttpError(403, "forbidden" if access == FENCE else "read-only", message, remedy)
     if access in (WRITE, FENCE) and not request.app[SERVICES].allows_changes:
         raise HttpError(403, "read-only", "this server does not accept changes", "start it with --allow-changes")
+    if access in (PLAN, WRITE) and not (request.app[SERVICES].allows_edits or request.path.startswith("/v1/actions/")):
+        raise HttpError(403, "forbidden", "this console does not edit the configuration", "start it with --allow-shell")
 
 
 async def current_view(request: web.Request) -> View:

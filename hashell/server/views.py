@@ -14,7 +14,7 @@ from functools import cached_property
 from lxml import etree
 
 from hashell import api
-from hashell.client.sources import LiveSource
+from hashell.client.sources import Source
 from hashell.lightclass import replace
 from hashell.model.cib import acl
 from hashell.model.cib.hidden_parts import mark_hidden_parts
@@ -142,7 +142,7 @@ class ViewBuilder:
 
     latest: View
 
-    def __init__(self, restriction: Restriction | None, source: LiveSource | None = None) -> None:
+    def __init__(self, restriction: Restriction | None, source: Source | None = None) -> None:
         self.restriction = restriction
         self._reader = Reader(source)
         self._observed = ObservedEvents()

@@ -7,9 +7,10 @@ import contextlib
 import time
 from collections.abc import Iterator
 
-from hashell.client.live_cluster import LiveCluster
+from hashell.client.cluster import Cluster
+from hashell.client.factory import connect
 from hashell.client.reconnection import running_peers
-from hashell.client.sources import LiveSource, is_running
+from hashell.client.sources import FileSource, LiveSource, Source, is_running
 from hashell.model.cib.revoked_tokens import read_revoked
 from hashell.server.monotonic_clock import read_clock
 from hashell.server.responses import HttpError
@@ -29,9 +30,9 @@ _CALM_SECONDS, _ALERT_SECONDS = 10.0, 2.0
 
 
 class Watcher:
-    """The status of a live cluster, kept current while `run` is active."""
+    """The status of a live cluster or a CIB file, kept current while `run` is active."""
 
-    def __init__(self, source: LiveSource) -> None:
+    def __init__(self, source: Source) -> None:
         #: The node that is being followed. Only on an embedded cluster can it differ from the server's own.
         self.source = source
         self._state: ClusterState | None = None
@@ -106,24 +107,33 @@ class Watcher:
 
     def _find_survivor(self) -> LiveSource | None:
         """Return another running node if the followed one is down and belongs to an embedded cluster."""
+        if isinstance(self.source, FileSource):
+            return None
         settings = self.source.settings
         return None if is_running(settings) else next(iter(running_peers(settings)), None)
 
     async def _follow(self) -> None:
-        cluster = await LiveCluster.open(self.source)
-        try:
+        async with connect(self.source) as cluster:
             self.revoked_tokens.update(read_revoked(await cluster.cib()))  # a slow daemon must not delay this
             self._daemons, _ = await query_daemon_state(cluster)  # the CIB alone would hide some problems
             cluster.on_change(self._outdated.set)
             async with asyncio.TaskGroup() as tasks:
-                tasks.create_task(self._check_liveness(cluster))
+                if isinstance(self.source, FileSource):
+                    tasks.create_task(self._poll_file(cluster))
+                else:
+                    tasks.create_task(self._check_liveness(cluster, self.source))
                 tasks.create_task(self._poll_daemons(cluster))
                 tasks.create_task(self._publish_changes(cluster))
-        finally:
-            await cluster.close()
 
-    async def _check_liveness(self, cluster: LiveCluster) -> None:
-        async with connected(VotequorumClient(self.source.settings)) as votes:
+    async def _poll_file(self, cluster: Cluster) -> None:
+        while True:
+            self._answered = read_clock()
+            await asyncio.sleep(_PULSE_SECONDS)
+            if self._state is None or not cluster.is_newest(self._state.cib):
+                self._outdated.set()
+
+    async def _check_liveness(self, cluster: Cluster, source: LiveSource) -> None:
+        async with connected(VotequorumClient(source.settings)) as votes:
             while True:
                 started = read_clock()
                 await votes.info(0)
@@ -131,7 +141,7 @@ class Watcher:
                 self._answered = started
                 await asyncio.sleep(_PULSE_SECONDS)
 
-    async def _poll_daemons(self, cluster: LiveCluster) -> None:
+    async def _poll_daemons(self, cluster: Cluster) -> None:
         while True:
             due = read_clock() + _CALM_SECONDS
             await asyncio.sleep(_ALERT_SECONDS)
@@ -141,7 +151,7 @@ class Watcher:
                 self._daemons, _ = await query_daemon_state(cluster)
             self._outdated.set()  # even without a change, since some problems depend on the time
 
-    async def _publish_changes(self, cluster: LiveCluster) -> None:
+    async def _publish_changes(self, cluster: Cluster) -> None:
         while True:
             self._outdated.clear()
             started = read_clock()

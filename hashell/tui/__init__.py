@@ -1,1 +1,1 @@
-"""The monitor: an interactive cluster status display for terminals and browsers, with common actions."""
+"""The monitor: an interactive cluster status display for terminals, with common actions."""

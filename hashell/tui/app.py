@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from rich.segment import Segment
 from rich.style import Style
 from rich.text import Text
-from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.color import Color
@@ -45,8 +44,6 @@ _AROUND_ROWS = 3
 _AROUND = ("#header", "#problems-line", "#elsewhere", "#filter", "#search", "#footer")
 # Maximum number of summary lines for off-screen clusters. The cluster list shows all of them.
 _MAX_OFFSCREEN_LINES = 4
-#: Textual's own actions that write a file or signal the process.
-_HOST_ACTIONS = ("screenshot", "suspend_process")
 
 
 class _ControlCharacterFilter(LineFilter):
@@ -103,19 +100,12 @@ class Monitor(NavigationActions):
     ]
 
     def __init__(
-        self,
-        watched: list[MonitorTarget],
-        *,
-        read_only: bool = False,
-        restricted: bool = False,
-        theme: str = "",
-        begin: str = "",
+        self, watched: list[MonitorTarget], *, read_only: bool = False, theme: str = "", begin: str = ""
     ) -> None:
         super().__init__()
         self.views = [ClusterView(one) for one in watched]
         self.feeds = [build_feed(view, self._came, self._handle_connection_state) for view in self.views]
         self.read_only = read_only
-        self.restricted = restricted
         self.styles_by_word = {}
         self._shown: dict[str, Text] = {}
         self._begin = begin
@@ -192,8 +182,6 @@ class Monitor(NavigationActions):
 
     def _restyle(self, theme: Theme) -> None:
         self.styles_by_word = palette(theme)
-        if self.is_web and self._driver is not None and not self.no_color:
-            self._driver.write(f"\x1b]11;{theme.panel}\x07")  # sets the background of the surrounding page
         for grid in self.query(Grid):
             grid.restyle(self.styles_by_word)
         self.draw_header()
@@ -312,7 +300,7 @@ class Monitor(NavigationActions):
         if troubled:
             return []
         runs = any(not is_fence_agent(resource.agent) for resource in self.view.shown.board.resources)
-        return [] if runs or not self.can_configure else ["", "This cluster runs no service yet: a adds one."]
+        return [] if runs or not self.can_change else ["", "This cluster runs no service yet: a adds one."]
 
     def draw_header(self) -> None:
         if not self.is_running or not self.screen_stack:
@@ -324,10 +312,7 @@ class Monitor(NavigationActions):
         text = header_text(view, age, now, styles, read_only, self.busy, width)
         self._put("#header", text)
         self._put("#problems-line", self._problems(now, width))
-        self._put(
-            "#footer",
-            footer_text(styles, commands_for_tab(self.tab, self.can_change, self.can_configure), size=self.size),
-        )
+        self._put("#footer", footer_text(styles, commands_for_tab(self.tab, self.can_change), size=self.size))
         elsewhere: list[tuple[int, Text]] = []
         for index, one in enumerate(self.views):
             stale = bool(one.trouble) and one.is_present
@@ -390,14 +375,6 @@ class Monitor(NavigationActions):
                 self.current = index
                 self.draw_header()
 
-    def on_app_blur(self, event: events.AppBlur) -> None:
-        """Ignore Textual's "application lost focus" event when the monitor runs in a browser.
-
-        Textual sends this event at startup, and it can arrive after the page has already gained focus.
-        """
-        if self.is_web:
-            event.prevent_default()
-
     def on_grid_moved(self) -> None:
         self._update_detail_pane()
 
@@ -415,8 +392,6 @@ class Monitor(NavigationActions):
 
         Dialogs disable all of the main screen's keys; other screens keep only the global ones.
         """
-        if self.restricted and action in _HOST_ACTIONS:
-            return False
         known = next((c for c in COMMANDS if c.action.partition("(")[0] == action), None)
         if known is None or len(self.screen_stack) == 1:
             return True

@@ -123,10 +123,9 @@ COMMANDS: tuple[Command, ...] = (
 _TICKET_TITLES = {"start": "Grant", "stop": "Revoke", "standby": "Standby"}
 
 
-def commands_for_tab(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
+def commands_for_tab(tab: str, able: bool) -> list[Command]:
     """Return the key bindings to show in a tab's footer, omitting those that the user may not use."""
     known = [command for command in COMMANDS if able or not (command.changes or command.action in _EDITOR_ACTIONS)]
-    known = [command for command in known if can_configure or command.action not in _EDITOR_ACTIONS]
     if tab != "tickets":
         return known
     titles = {one.action: _TICKET_TITLES.get(one.action, "" if one.changes else one.title) for one in known}

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import os
 import re
 import shlex
-import signal
 import sys
 import termios
 from collections.abc import Iterator
 from pathlib import Path
 
+from hashell.client.diagnostics import failed
 from hashell.client.sources import CRM_SUFFIX, FileSource, Source, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -42,7 +41,6 @@ def build_parser() -> argparse.ArgumentParser:
     _add_display_options(parser)
     _add_web_options(parser)
     _add_print_options(parser)
-    parser.set_defaults(in_browser="TEXTUAL_DRIVER" in os.environ)
     return parser
 
 
@@ -96,25 +94,30 @@ def _add_display_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_web_options(parser: argparse.ArgumentParser) -> None:
     web = parser.add_argument_group("in the browser")
-    web.add_argument("--web", action="store_true", help="serve the monitor to a browser")
-    web.add_argument("--host", default="127.0.0.1", help="with --web: the address to listen on (default: 127.0.0.1)")
-    web.add_argument("--port", type=int, default=8089, help="with --web: the port to listen on (default: 8089)")
+    web.add_argument("--web", action="store_true", help="start the web console, and print its address and a token")
     web.add_argument(
-        "--actions",
-        action="store_true",
-        help="let browser users run actions such as start, stop, move, standby and fence",
+        "--host",
+        default="127.0.0.1",
+        help="the address to listen on (default: 127.0.0.1); any address other than loopback requires TLS",
+    )
+    web.add_argument("--port", type=int, default=8089, help="the port to listen on (default: 8089; 0: any free port)")
+    web.add_argument("--tls-cert", metavar="FILE", help="read the TLS certificate chain from this PEM file")
+    web.add_argument(
+        "--tls-key", metavar="FILE", help="read the TLS private key from this PEM file (default: the certificate file)"
+    )
+    web.add_argument(
+        "--actions", action="store_true", help="let the token run actions such as start, stop, move, standby and fence"
     )
     web.add_argument(
         "--allow-shell",
         action="store_true",
-        help="let browser users also edit the configuration, access files and run any command; "
-        "the access token then gives root on all nodes",
+        help="like --actions, and also let the token edit the configuration; this amounts to root on all nodes",
     )
     web.add_argument(
         "--public-url",
         metavar="URL",
         type=_public_url,
-        help="the URL at which browsers reach the monitor through a reverse proxy",
+        help="the URL at which browsers reach the console through a reverse proxy",
     )
 
 
@@ -149,6 +152,10 @@ def _parse_options(argv: list[str]) -> argparse.Namespace:
         parser.error(f"unrecognized arguments: {' '.join(others)}")
     if options.web and options.plain:
         parser.error("--plain needs a terminal and cannot be combined with --web")
+    if not 0 <= options.port <= 65535:
+        parser.error(f"argument --port: expected a number from 0 to 65535, not {options.port}")
+    if options.tls_key and not options.tls_cert:
+        parser.error("--tls-key needs --tls-cert")
     return options
 
 
@@ -158,6 +165,21 @@ def _source(options: argparse.Namespace) -> Source:
         return FileSource(Path(options.file)) if options.file else find_source(node=options.node)
     path = Path(options.new)
     return FileSource(path if path.suffix == CRM_SUFFIX else path.with_name(path.name + CRM_SUFFIX))
+
+
+def _choose_web_source(options: argparse.Namespace, default: Source) -> Source:
+    """Return the cluster or file for the web console. Raises HashellError if the options select anything else."""
+    from hashell.tui.data_sources.clusters import parse_target
+
+    if not (options.cluster or options.inputs):
+        return default
+    if len(options.cluster) == 1 and (source := parse_target(options.cluster[0]).source) is not None:
+        return source
+    raise failed(
+        "the web console cannot show several clusters, a cluster over SSH or a directory of scheduler inputs",
+        "omit --web, or run it on a node of the cluster",
+        reason="conflicting-arguments",
+    )
 
 
 @contextlib.contextmanager
@@ -198,18 +220,17 @@ def main(argv: list[str]) -> int:
 
             return stream(source)
         if options.web:
-            from hashell.tui.web_server import serve
+            from hashell.server.main import run_console
 
-            return serve(options, argv, source)
-        in_browser = options.in_browser
-        if not options.plain and not in_browser and not (sys.stdin.isatty() and sys.stdout.isatty()):
+            return run_console(options, _choose_web_source(options, source))
+        if not options.plain and not (sys.stdin.isatty() and sys.stdout.isatty()):
             print("error: the monitor needs a terminal (to print the status: hashell monitor --once)", file=sys.stderr)
             return int(ExitCode.USAGE)
-        if in_browser or sys.stdin.isatty():
+        if sys.stdin.isatty():
             from hashell.tui.terminal_hangup import exit_on_hangup
 
-            exit_on_hangup(sys.stdin.fileno(), signal.SIGTERM if in_browser else signal.SIGHUP)
-        on_screen = not (options.plain or in_browser)
+            exit_on_hangup(sys.stdin.fileno())
+        on_screen = not options.plain
         with disable_flow_control(sys.stdin.fileno()) if on_screen else contextlib.nullcontext():
             with _show_status_line("hashell monitor: starting …" if on_screen else ""):
                 from hashell.tui.startup import prepare_monitor

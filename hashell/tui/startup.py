@@ -14,23 +14,16 @@ from hashell.tui.endpoints import check_reachable
 from hashell.tui.screen_reader.repl import run_plain_monitor
 
 
-def targets_from_options(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
-    """Return the clusters or files to monitor: those on the command line, or else the default source.
-
-    Raises HashellError if one cannot be opened.
-    """
-    if options.cluster:
-        return [parse_target(word) for word in options.cluster]
-    return [target_for_directory(Path(options.inputs)) if options.inputs else target_for_source(source)]
-
-
 def _resolve_and_check_targets(options: argparse.Namespace, source: Source) -> list[MonitorTarget]:
     """Return the clusters to monitor, as selected by the command-line options.
 
     If the only target is a local cluster, raise HashellError unless one of its nodes is reachable. Several targets, or
     a target reached over SSH, are not checked here. The monitor starts and keeps trying to connect to them.
     """
-    watched = targets_from_options(options, source)
+    if options.cluster:
+        watched = [parse_target(word) for word in options.cluster]
+    else:
+        watched = [target_for_directory(Path(options.inputs)) if options.inputs else target_for_source(source)]
     if len(watched) == 1 and watched[0].source is not None:
         asyncio.run(check_reachable(watched[0]))
     return watched
@@ -39,8 +32,8 @@ def _resolve_and_check_targets(options: argparse.Namespace, source: Source) -> l
 def build(options: argparse.Namespace, source: Source) -> Monitor:
     """Create the monitor application. Raises HashellError if its target is unavailable."""
     begin = "configuration" if options.new is not None else ""
-    watched, restricted = _resolve_and_check_targets(options, source), options.in_browser and not options.allow_shell
-    return Monitor(watched, read_only=options.read_only, restricted=restricted, theme=options.theme, begin=begin)
+    watched = _resolve_and_check_targets(options, source)
+    return Monitor(watched, read_only=options.read_only, theme=options.theme, begin=begin)
 
 
 def prepare_monitor(options: argparse.Namespace, source: Source) -> Callable[[], int]:

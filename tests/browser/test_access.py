@@ -2,6 +2,8 @@
 
 from playwright.sync_api import expect
 
+from tests.server.harness import temporary_console
+
 
 def test_login_needs_a_valid_token_and_logout_ends_access(site, anonymous):
     page = anonymous.page
@@ -41,3 +43,18 @@ def test_a_restricted_reader_gets_no_hidden_resource_and_no_action(site, anonymo
     expect(anonymous.details.get_by_role("button")).to_have_accessible_name("Close")
     site.tokens.revoke("webmaster")
     expect(anonymous.page.get_by_label("Access token")).to_be_focused()
+
+
+def test_a_console_for_actions_offers_no_editing(site, anonymous, tmp_path):
+    words = ["-N", "node1", "monitor", "--web", "--actions"]
+    with temporary_console(tmp_path, words, site.environment) as (server, token):
+        anonymous.page.goto(server.url)
+        anonymous.log_in(token)
+        expect(anonymous.row("mail")).to_contain_text("Started")
+        expect(anonymous.button("Add…")).to_be_hidden()
+        anonymous.plan_action("mail", "Stop")
+        expect(anonymous.plan).to_be_visible()
+        anonymous.page.goto(f"{server.url}#configuration")
+        anonymous.page.reload()
+        expect(anonymous.editor).not_to_have_value("")
+        expect(anonymous.editor).not_to_be_editable()

@@ -89,6 +89,25 @@ class Server(Client):
     log: Path
 
 
+@contextlib.contextmanager
+def temporary_console(directory: Path, words: list[str], environment: dict[str, str]) -> Iterator[tuple[Server, str]]:
+    """Run a `monitor --web` command line on a free port, and provide its server and the token that it prints."""
+    log, command = directory / "console.log", [*HASHELL, *words, "--port", "0"]
+    with (
+        log.open("w") as file,
+        subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=file, text=True) as process,
+    ):
+        try:
+            url, token = (process.stdout.readline().strip().rpartition(" ")[2] for _ in range(2))
+            assert token, log.read_text()
+            server = Server(url, process, log)
+            wait_until(lambda: server.get("/v1/status", token).status == 200, interval=0.1, timeout=_TIMEOUT)
+            yield server, token
+        finally:
+            process.kill()
+    assert "Traceback" not in log.read_text(), log.read_text()
+
+
 class Site:
     """An embedded cluster with its tokens and servers."""
 

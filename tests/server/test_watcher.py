@@ -31,7 +31,7 @@ async def test_first_status_has_the_problems_that_only_the_daemons_know(monkeypa
             raise errors.pop()
         return FAULTY, cib
 
-    monkeypatch.setattr(module.LiveCluster, "open", AsyncMock(return_value=live))
+    monkeypatch.setattr(module, "connect", lambda _: contextlib.nullcontext(live))
     monkeypatch.setattr(module, "connected", lambda _: contextlib.nullcontext(AsyncMock()))
     monkeypatch.setattr(module, "query_daemon_state", query_slowly)
     monkeypatch.setattr(module, "_PULSE_SECONDS", 0.01)

@@ -29,7 +29,6 @@ READERS = {
     "files that ship with hashell": {
         "buildinfo.py": 1, "demo.py": 3, "deploy/host_setup/system.py": 8, "health/prober.py": 1,
         "ra/bundled_agents.py": 1, "ra/catalogue/__init__.py": 1, "server/console/routes.py": 1,
-        "tui/web_server.py": 1,
     },
     "files of the kernel, the distribution or another program": {
         "agenttools/drbd_fence_peer.py": 1, "agenttools/drbd_state.py": 1, "cli.py": 1, "client/user_identity.py": 3,

@@ -20,7 +20,6 @@ from hashell.model.text.xml_format import parse, pretty
 from hashell.operations.actions import Action
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.main import disable_flow_control, main
-from hashell.tui.web_server import monitor_command
 from tests.status.clusters import cluster
 
 
@@ -146,12 +145,6 @@ def test_without_a_terminal_it_says_what_to_do() -> None:
         timeout=60,
     )
     assert done.returncode == 64 and "--once" in done.stderr and "Traceback" not in done.stderr
-
-
-def test_the_browser_gets_no_actions_unless_asked() -> None:
-    words = ["--web", "--port", "1", "--host=h", "-x", "a b.xml"]
-    assert monitor_command(words, False).endswith("monitor -x 'a b.xml' --read-only")
-    assert monitor_command([*words, "--actions"], True).endswith("monitor -x 'a b.xml'")
 
 
 def test_where_no_cluster_runs_one_can_be_drawn(

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 from rich.color import ColorSystem
 from rich.style import Style
-from textual import events
 from textual.theme import Theme
 from textual.widgets import OptionList
 
@@ -57,11 +56,3 @@ async def test_no_color_uses_no_colours_but_still_marks_the_selection(
         await press(pilot, "colon")
         await until(pilot, lambda: any(each.option_count for each in app.screen.query(OptionList)))
         assert app.screen.query_one(OptionList).get_component_rich_style("option-list--option-highlighted").reverse
-
-
-async def test_dashboard_keeps_its_focus_when_the_browser_window_blurs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Monitor, "is_web", True)
-    async with Stage().open() as (app, pilot):
-        app.post_message(events.AppBlur())
-        await pilot.pause()
-        assert app.board_grid().has_focus

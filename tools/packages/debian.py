@@ -23,8 +23,6 @@ _OVERRIDES = """# The programs run in a private virtual environment based on the
 wrong-path-for-interpreter
 # Called only when systemd is running; the scripts are shared with the RPMs.
 maintainer-script-calls-systemctl
-# The web monitor serves its own page instead of this template.
-privacy-breach-generic *textual_serve/templates/app_index.html*
 """
 _BINARY_OVERRIDES = """# Bundled libraries are unmodified upstream wheels.
 unstripped-binary-or-object

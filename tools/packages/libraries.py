@@ -14,7 +14,7 @@ from pathlib import Path
 from tools.packages.contents import Release, project
 
 #: Optional extras that the packages always include.
-_EXTRAS = ("exporter", "serve", "web")
+_EXTRAS = ("exporter", "serve")
 _OLDEST_GLIBC = 5  #: minor version of the oldest manylinux tag (glibc 2.5)
 
 

@@ -10,7 +10,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from hashell.client.sources import LiveSource
+from hashell.client.sources import Source
 from hashell.exporter.cluster_metrics import pacemaker_families
 from hashell.exporter.collector import ClusterCollector
 from hashell.model.cib.hidden_parts import Hidden, read_hidden
@@ -23,7 +23,7 @@ from hashell.status.listing.display import Display
 
 @dataclass(eq=False)
 class _ViewCollector(Collector):
-    source: LiveSource
+    source: Source
     view: View
 
     def collect(self) -> Iterator[GaugeMetricFamily]:

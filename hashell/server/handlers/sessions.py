@@ -59,5 +59,5 @@ async def log_out(request: web.Request) -> web.Response:
 
 def _describe(services: Services, caller: Caller) -> web.Response:
     token, write = caller.token, services.may_change(caller)
-    plan, fence = token.allows(PLAN), write and token.allows(FENCE)
+    plan, fence = services.allows_edits and token.allows(PLAN), write and token.allows(FENCE)
     return json_response(Session(token.name, token.user, plan, write, services.node, caller.csrf_token, fence))

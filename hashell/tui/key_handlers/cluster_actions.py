@@ -25,8 +25,7 @@ from hashell.model.secrets import redact_command
 from hashell.model.values.ids import base_name
 from hashell.operations.actions import Action, edit_copy
 from hashell.status.dashboard.board import NodeView, ResourceView
-from hashell.tui.cluster_changes import web_commands
-from hashell.tui.cluster_changes.command_runner import classify_command, invocation, split_command
+from hashell.tui.cluster_changes.command_runner import classify_command, invocation
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor, ProgressCallback
 from hashell.tui.cluster_changes.preview import (
     PlannedChange,
@@ -179,9 +178,6 @@ class ClusterActions(MonitorBase):
         operator = view.watched.operator
         is_free = meant.is_open if self.read_only else meant.tells
         if operator is None or not (is_free or self.may_change()):
-            return
-        if self.restricted and not web_commands.allows(meant.name, split_command(command)):
-            self.warn(web_commands.refusal(f"'{redact_command(command)}'"))
             return
 
         planned = None if meant.tells else planned_command(command, meant, view.live.ring)

@@ -13,7 +13,6 @@ from textual.widgets import Static
 from hashell.client.connection import Connection
 from hashell.client.sources import Source
 from hashell.model.diagnostics import HashellError
-from hashell.tui.cluster_changes.web_commands import refusal
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.config_editor.draft_worker import DraftWorker, StaticConnection
 from hashell.tui.config_editor.screen import Studio
@@ -45,7 +44,7 @@ class EditorActions(ViewActions):
     def look_for_draft(self, view: ClusterView) -> None:
         """Check once for uncommitted configuration changes saved by an earlier session, to flag them in the header."""
         cib, source = view.live.cib, view.watched.source
-        if view in self._looked or cib is None or source is None or self.read_only or self.restricted:
+        if view in self._looked or cib is None or source is None or self.read_only:
             return
         self._looked.add(view)
 
@@ -57,17 +56,11 @@ class EditorActions(ViewActions):
 
         self.run_worker(look(), group="draft", exit_on_error=False)
 
-    def _may_configure(self) -> bool:
-        """Return whether the configuration may be edited; if not, show the reason."""
-        if self.may_change() and self.restricted:
-            self.warn(refusal("editing the configuration"))
-        return self.can_configure
-
     def action_configuration(self) -> None:
         self._open("")
 
     def action_edit(self) -> None:
-        if self._may_configure():
+        if self.may_change():
             self._open("edit")
 
     def do_proposed(self, command: str) -> None:
@@ -83,12 +76,12 @@ class EditorActions(ViewActions):
                 super().do_proposed(command)
 
     def action_add(self) -> None:
-        if self._may_configure():
+        if self.may_change():
             self._open("add")
 
     def action_review(self) -> None:
         """Open the review screen, which previews and commits the draft."""
-        if self._may_configure():
+        if self.may_change():
             self._open("review")
 
     def action_fencing(self) -> None:
@@ -114,15 +107,14 @@ class EditorActions(ViewActions):
         """
         view, source = self.view, self.view.watched.source
         shown, wanted = view.shown.cib, (about,) if about else self._selected_names()
-        if self.can_configure and source is not None:
+        if self.can_change and source is not None:
             desk = self._desks.get(view)
             if desk is None:
                 desk = self._desks[view] = DraftWorker(lambda: _connection(view, source), lasting=True)
             self.push_screen(Studio(desk, view, wanted=wanted, begin=begin), lambda _: self.draw())
         elif shown is not None:
             still = DraftWorker(lambda: StaticConnection(shown))
-            can_save = not (self.read_only or self.restricted)
-            studio = Studio(still, view, can_edit=False, can_save=can_save, wanted=wanted, begin=begin)
+            studio = Studio(still, view, can_edit=False, can_save=not self.read_only, wanted=wanted, begin=begin)
             self.push_screen(studio, lambda _: still.close())
         else:
             self.warn("no cluster data yet; try again once the cluster is connected")

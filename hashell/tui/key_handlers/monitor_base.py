@@ -26,7 +26,6 @@ class MonitorBase(TypeAhead):
     feeds: list[Feed]
     current: int = 0
     read_only: bool = False
-    restricted: bool = False  #: only the commands of `allowlist`; no configuration editing, and no files
     busy: str = ""  # description of the work in progress, for the header
     styles_by_word: dict[str, Style]
 
@@ -38,15 +37,6 @@ class MonitorBase(TypeAhead):
     def can_change(self) -> bool:
         """Whether the user may change the cluster: the monitor is not read-only and shows the live state."""
         return not self.read_only and self.view.watched.operator is not None and self.view.is_present
-
-    @property
-    def can_configure(self) -> bool:
-        """Whether the user may edit the cluster configuration.
-
-        This is false in a restricted session, such as a browser session without --allow-shell. A user who can edit the
-        configuration can make the nodes run any program.
-        """
-        return self.can_change and not self.restricted
 
     def format_command(self, command: str) -> str:
         """Format a suggested hashell command as its keyboard shortcut or, in a read-only view, as quoted text."""

@@ -67,9 +67,7 @@ class NavigationActions(EditorActions):
             if one is not view
         ]
         able = self.can_change if studio is None else studio.can_edit
-        words = CommandCompletions(
-            view.watched.source if view.watched.operator is not None else None, restricted=self.restricted
-        )
+        words = CommandCompletions(view.watched.source if view.watched.operator is not None else None)
         self.push_screen(
             SearchDialog([*action_items(studio is not None, able), *things, *clusters], words), self._open_search_result
         )

@@ -9,7 +9,6 @@ from collections.abc import Callable
 from hashell.client.sources import FileSource, Source
 from hashell.stack.launcher import python_command
 from hashell.tui.child_process import read_output
-from hashell.tui.cluster_changes.web_commands import allows_prefix
 
 # Timeout for a completion request, in seconds.
 _TIMEOUT = 10.0
@@ -22,12 +21,8 @@ ALL = "*"
 class CommandCompletions:
     """A cache of next-word completions by command prefix, filled on demand by a child process."""
 
-    def __init__(self, source: Source | None, *, restricted: bool = False) -> None:
-        """Create an empty cache of command completions.
-
-        `source` is the cluster, or None if commands cannot run. With `restricted`, only allowed commands are completed.
-        """
-        self._restricted = restricted
+    def __init__(self, source: Source | None) -> None:
+        """Create an empty cache of command completions. `source` is the cluster, or None if commands cannot run."""
         self._source = source
         self._asked: set[str] = set()
         self._known: dict[str, list[tuple[str, str]]] = {} if source is not None else {"": [], ALL: []}
@@ -59,19 +54,11 @@ class CommandCompletions:
         self._asked.add(words)
         try:
             async with asyncio.timeout(_TIMEOUT):
-                self._known[words] = await self._proposals(words)
+                self._known[words] = await self._complete(words)
         except (OSError, TimeoutError):
             self._asked.discard(words)  # retry on the next key press
             return
         then()
-
-    async def _proposals(self, words: str) -> list[tuple[str, str]]:
-        if not self._restricted or words in ("", LEVELS):
-            return await self._complete(words)
-        head = "" if words == ALL else words
-        if not allows_prefix(head):
-            return []  # completion lists directories and runs agents
-        return [(word, about) for word, about in await self._complete(words) if allows_prefix(f"{head} {word}")]
 
     async def _complete(self, words: str) -> list[tuple[str, str]]:
         environment = dict(os.environ)

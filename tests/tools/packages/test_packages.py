@@ -18,7 +18,7 @@ from tools.packages import contents, hooks, libraries
 REPO = Path(__file__).resolve().parents[3]
 PROJECT = """[project]
 dependencies = ["lxml>=5", "tiny>=1"]
-optional-dependencies = { exporter = [], serve = [], web = [] }
+optional-dependencies = { exporter = [], serve = [] }
 """
 needs_dpkg = pytest.mark.skipif(not shutil.which("dpkg-deb"), reason="there is no dpkg here")
 needs_rpm = pytest.mark.skipif(not shutil.which("rpmbuild"), reason="there is no rpmbuild here")

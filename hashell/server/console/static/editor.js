@@ -48,8 +48,8 @@ export class EditorPage {
     // Only the server can tell whether a secret has changed, which it does when the edits are reviewed.
     const hasConflict = this.#isEdited && data.text !== this.#base.stored;
     const warning = error ? `Cannot read the configuration: ${error}` : hasConflict && CONFLICT;
-    this.#field.readOnly = !this.app.mayWrite || !this.#base;
-    byId("editor-buttons").hidden = !this.app.mayWrite;
+    this.#field.readOnly = !this.app.mayEdit || !this.#base;
+    byId("editor-buttons").hidden = !this.app.mayEdit;
     byId("properties").disabled = !this.app.mayConfigure || this.app.isStale;
     byId("discard").disabled = !this.#isEdited;
     byId("review").disabled = !this.#isEdited || hasConflict || this.app.isStale;
@@ -64,7 +64,7 @@ export class EditorPage {
 
   #describeState() {
     if (!this.#base) return "Loading…";
-    if (!this.app.mayWrite) return "Your access is read-only.";
+    if (!this.app.mayEdit) return "Your access to the configuration is read-only.";
     if (this.#isEdited) return "Edited. Nothing changes until you confirm the plan.";
     return "Secrets shown as ****** keep their values.";
   }

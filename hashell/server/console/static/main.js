@@ -38,13 +38,14 @@ class App {
   #lastUser = "";
   #toastTimer = 0;
 
-  get mayWrite() {
-    return Boolean(this.client.session?.write);
+  /** Whether the user can change the configuration other than by actions. */
+  get mayEdit() {
+    return Boolean(this.client.session?.write && this.client.session.plan);
   }
 
   /** Whether the user can save a form, which needs a plan of the whole configuration. */
   get mayConfigure() {
-    return this.mayWrite && !this.feed.overview?.restricted;
+    return this.mayEdit && !this.feed.overview?.restricted;
   }
 
   get isStale() {

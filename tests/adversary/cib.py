@@ -25,7 +25,7 @@ from hashell.model.schema.shapes import NEWEST, load_shapes
 from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.model.values.dates import local_now
 from hashell.stack.crmd import options
-from hashell.stack.crmd.transition import graph
+from hashell.stack.crmd.graph import transition as graph
 from hashell.stack.schedulerd import daemon as schedulerd
 from hashell.stack.stonithd.configuration import read_configuration
 from hashell.status.crm_mon.facts import facts_of

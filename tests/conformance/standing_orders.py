@@ -37,7 +37,7 @@ from hashell.stack.crmd.failover.scheduler_input import (
     mark_started,
     simulate_node_loss,
 )
-from hashell.stack.crmd.transition.graph import Action, Transition, unpack
+from hashell.stack.crmd.graph.transition import Action, Transition, unpack
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
 from tests.conformance.scheduler_runner import cases_dir, load

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.model.cib.document import CallOption
-from hashell.stack.crmd.transition.in_flight import FencingRequest
+from hashell.stack.crmd.graph.in_flight import FencingRequest
 from hashell.stack.wire.cib import messages
 from tests.simulation.cluster import Cluster
 from tests.simulation.node import Node

@@ -22,7 +22,7 @@ from hashell.model.cib.document import CallOption
 from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentId, AgentJob, FenceResult
 from hashell.stack.attrd.restart_recovery import values_path
-from hashell.stack.crmd.transition.graph import Action
+from hashell.stack.crmd.graph.transition import Action
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from tests.simulation.cluster import Cluster, Violation

@@ -8,9 +8,9 @@ from functools import partial
 import pytest
 
 from hashell.model.cib.document import CallOption
+from hashell.stack.crmd.graph.transition import Completion
 from hashell.stack.crmd.remote.connection import Connection, Phase
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.wire.cib import messages
 from tests.simulation.cluster import Cluster
 from tests.simulation.cluster_scenario import WITH_REMOTE, ClusterScenario

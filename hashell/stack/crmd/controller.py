@@ -6,7 +6,7 @@ actions, using:
 
 - `membership/`, `election.py`, `dc_role.py`, `node_state.py`: the nodes, the DC and their entries in the CIB
 - `join/`: integrating nodes and merging their CIBs
-- `scheduler_client/`, `transition/`, `fencing/`: computing and executing transitions
+- `scheduler_client/`, `transition/`, `holds/`, `graph/`, `fencing/`: computing and executing transitions
 - `executor/`, `remote/`: resource operations on this node and on the remote nodes it connects
 - `failover/`: precomputed failover plans, and recovery after a fencing lease expired
 - `compat/`: behaviour that only Pacemaker and older releases need
@@ -45,6 +45,8 @@ from hashell.stack.crmd.failover.lease_request import TIMER as LEASE_REQUEST_TIM
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
 from hashell.stack.crmd.failover.resumption import MONITOR_TIMER, REPLY_TIMER
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
+from hashell.stack.crmd.holds.fencing import TIMER as FENCING_HOLD_TIMER
+from hashell.stack.crmd.holds.overlap import TIMER as OVERLAP_TIMER
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
 from hashell.stack.crmd.join.dc_side import HISTORY_REPLACED, JOIN_RETRY_TIMER
 from hashell.stack.crmd.membership.peers import JoinPhase
@@ -65,8 +67,6 @@ from hashell.stack.crmd.transition.abort_detection import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
-from hashell.stack.crmd.transition.fencing_hold import TIMER as FENCING_HOLD_TIMER
-from hashell.stack.crmd.transition.overlap import TIMER as OVERLAP_TIMER
 from hashell.stack.crmd.transition.remote_batch import TIMER as REMOTE_BATCH_TIMER
 from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad

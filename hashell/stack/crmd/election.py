@@ -17,12 +17,12 @@ from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.compat import election_priority
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.graph.transition import Completion
 from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.scheduler_client.invocation import QUORUM_TIMER
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.effects import CancelTimer, Effect, SendAlert, SetTimer
 from hashell.stack.election.state_machine import Age, Election, ElectionOutcome, Outcome
 from hashell.stack.wire.access.permission_rules import SHUTDOWN

@@ -20,13 +20,13 @@ from hashell.stack.crmd.failover import clearance
 from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.crmd.failover.runner import FailoverRunner
+from hashell.stack.crmd.graph.transition import Completion
 from hashell.stack.crmd.membership.peers import MAKE, OURS, update_peer_from_message
 from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.node_state import write_own_shutdown
 from hashell.stack.crmd.remote.manager import MAINTENANCE, RemoteNodeManager
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.graph import Completion
 from hashell.stack.crmd.transition.results import Results
 from hashell.stack.crmd.wait_reasons import redact
 from hashell.stack.effects import CancelTimer, SetTimer

@@ -13,12 +13,12 @@ from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.stack.crmd.context import Context, Period
+from hashell.stack.crmd.graph.in_flight import FencingRequest, SentAction
+from hashell.stack.crmd.graph.transition import Action, Completion, Transition
 from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
 from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.in_flight import FencingRequest, SentAction
 
 #: Seconds after which a wait for a local daemon is reported as a problem.
 _DAEMON_TIMEOUT = 60.0

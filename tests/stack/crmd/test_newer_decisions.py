@@ -6,9 +6,9 @@ import pytest
 from lxml import etree
 
 from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.graph.transition import unpack
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import unpack
 
 _SYNAPSE = "<synapse id='{0}'><action_set>{1}</action_set><inputs/></synapse>"
 _FENCE = """<crm_event id="1" operation="stonith" operation_key="stonith-n2-reboot" on_node="n2" on_node_uuid="2">

@@ -15,14 +15,14 @@ from hashell.ra.agent_types import AgentId
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.history import ExecutorState, Resource
+from hashell.stack.crmd.graph import transition as graphs
+from hashell.stack.crmd.graph.transition import Completion, GraphError, unpack
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer, PeerTable, set_phase
 from hashell.stack.crmd.node_state import NodeStates, node_state
 from hashell.stack.crmd.options import Options, parse_seconds
 from hashell.stack.crmd.state_tables import ACTIONS, NEXT_STATE, PRIORITY, State, step
-from hashell.stack.crmd.transition import graph as graphs
 from hashell.stack.crmd.transition.abort_detection import AbortReason, Finding, Removed, Result, analyze_diff, touches
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import Completion, GraphError, unpack
 from hashell.stack.crmd.transition.results import Results
 from hashell.stack.crmd.transition.throttle import Mode, Throttle, load_mode
 from hashell.stack.effects import AskCib

@@ -7,8 +7,8 @@ import pytest
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.replica_list import DC_VERSION
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.transition.graph import Completion, unpack
-from hashell.stack.crmd.transition.remote_guard import migrate_guests_before_connections, protect_reconnection
+from hashell.stack.crmd.graph.transition import Completion, unpack
+from hashell.stack.crmd.holds.remote_guard import migrate_guests_before_connections, protect_reconnection
 from tests.stack.pengine.cibs import cib, clone, decide, entry, group, options, primitive, ran, resource, state
 
 GUEST = primitive("vm", allow_migrate="true", resource_stickiness="100")

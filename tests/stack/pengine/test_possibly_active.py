@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.fencing_lease_policy.unsafe_states import find_active_without_lease
-from hashell.stack.crmd.transition.graph import unpack
+from hashell.stack.crmd.graph.transition import unpack
 from tests.simulation.policy import decide
 
 AGENT = 'class="ocf" provider="heartbeat" type="Dummy"'

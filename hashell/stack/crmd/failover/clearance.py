@@ -18,9 +18,9 @@ from hashell.model.operation.history import may_be_promoted, was_active
 from hashell.model.values.ids import base_name
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import ExecutorState
+from hashell.stack.crmd.graph.in_flight import InFlightTable
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.in_flight import InFlightTable
 
 REQUEST, REPLY = "resume_request", "resume_reply"
 _SETTLED_STATES = (State.PE, State.TE, State.IDLE)

@@ -24,10 +24,10 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
+from hashell.stack.crmd.graph.in_flight import SentAction
+from hashell.stack.crmd.graph.transition import GraphError, unpack
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import GraphError, unpack
-from hashell.stack.crmd.transition.in_flight import SentAction
 from hashell.stack.effects import SetTimer
 
 BELATED_TIMER = "belated"

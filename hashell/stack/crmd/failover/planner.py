@@ -29,9 +29,9 @@ from hashell.stack.crmd.failover.scheduler_input import (
     is_worth_planning,
     simulate_node_loss,
 )
+from hashell.stack.crmd.graph.transition import GraphError, unpack
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import GraphError, unpack
 from hashell.stack.effects import CancelTimer, SetTimer
 
 QUIET_TIMER = "quiet"

@@ -15,8 +15,8 @@ from lxml import etree
 from hashell.model.operation import TransitionKey
 from hashell.model.operation.history import FAILOVER_PLAN_UUID
 from hashell.model.values.scalars import integer, integer_of
+from hashell.stack.crmd.graph.transition import Action, Transition
 from hashell.stack.crmd.membership.peers import PeerTable
-from hashell.stack.crmd.transition.graph import Action, Transition
 
 # Seconds within which all notifications of one node loss arrive. Later ones belong to another event.
 LOSS_WINDOW = 1.0

@@ -17,8 +17,8 @@ from lxml import etree
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, PlannedStart
 from hashell.stack.crmd.failover.scheduler_input import find_active_nodes, mark_started
-from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import InFlight, InFlightTable
+from hashell.stack.crmd.graph.in_flight import InFlight, InFlightTable
+from hashell.stack.crmd.graph.transition import Action, Transition
 
 # Seconds for which a new DC presumes a start. The node reports it by then, unless it joins late.
 _JOINING = 5.0

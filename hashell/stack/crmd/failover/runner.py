@@ -17,9 +17,9 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local_executor import LocalExecutor
 from hashell.stack.crmd.failover.plans import LOSS_WINDOW, Basis, FailoverPlans, Plan, PlannedStart, has_expired
 from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
+from hashell.stack.crmd.graph.in_flight import InFlightTable
+from hashell.stack.crmd.graph.transition import Transition
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.graph import Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable
 from hashell.stack.crmd.transition.throttle import LoadReporter
 from hashell.stack.wire.pacemaker.envelope import payload
 

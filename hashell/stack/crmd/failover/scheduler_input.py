@@ -24,7 +24,7 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.executor.node_executor import parse_operation_request
-from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.graph.in_flight import InFlightTable, SentAction
 
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.
 _NEEDS_NO_FENCING = ("quorum", "nothing")

@@ -22,14 +22,14 @@ from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, BlockVirtualIps, RequestFencing
 from hashell.stack.crmd.fencing.absent_peer import AbsentPeer
+from hashell.stack.crmd.graph.in_flight import FencingRequest
+from hashell.stack.crmd.graph.transition import Action, Completion
 from hashell.stack.crmd.membership.peers import OURS, Peer
 from hashell.stack.crmd.membership.remote_nodes import FENCING_NOTICE_DELAY
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.node_state import node_state
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import FENCING_RETRY, TransitionEngine
-from hashell.stack.crmd.transition.graph import Action, Completion
-from hashell.stack.crmd.transition.in_flight import FencingRequest
 from hashell.stack.effects import Exit, SetTimer
 
 RECORD_TIMER = "fencing-record"

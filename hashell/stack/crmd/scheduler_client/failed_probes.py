@@ -17,7 +17,7 @@ from hashell.model.operation.history import was_active
 from hashell.model.operation.possibly_active import list_unreported
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.scalars import integer, integer_of, is_true
-from hashell.stack.crmd.transition.graph import Action
+from hashell.stack.crmd.graph.transition import Action
 
 _FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 

@@ -16,6 +16,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.graph.transition import Completion, GraphError, Transition, unpack
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.membership.unwritten_attributes import UnwrittenAttributes
 from hashell.stack.crmd.scheduler_client.attribute_usage import AttributeUsage
@@ -31,7 +32,6 @@ from hashell.stack.crmd.scheduler_client.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler_client.orphan_bundles import Bundles
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import Completion, GraphError, Transition, unpack
 from hashell.stack.effects import CancelTimer, SetTimer
 
 RETRY_TIMER = "scheduler-retry"

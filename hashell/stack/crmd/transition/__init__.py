@@ -1,1 +1,1 @@
-"""Execution of transition graphs on the DC: firing actions, matching results and holding back unsafe actions."""
+"""Execution of transition graphs on the DC: firing actions, matching results and deciding when to start again."""

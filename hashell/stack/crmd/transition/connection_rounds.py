@@ -32,7 +32,7 @@ from hashell.model.values.scalars import integer_of
 from hashell.model.values.scores import INFINITY, score
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
-from hashell.stack.crmd.transition.graph import Transition
+from hashell.stack.crmd.graph.transition import Transition
 
 #: Seconds between two rounds, in which the resources can start.
 _PAUSE = 10.0

@@ -19,19 +19,19 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scores import INFINITY
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.executor.history import Resource, agent_of
+from hashell.stack.crmd.graph.aging import Aging
+from hashell.stack.crmd.graph.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.graph.transition import Action, Completion, Transition
+from hashell.stack.crmd.holds.fencing import FencingHold
+from hashell.stack.crmd.holds.interlocks import Interlocks
+from hashell.stack.crmd.holds.overlap import Overlap
+from hashell.stack.crmd.holds.remote_guard import protect_reconnection
 from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.crmd.transition.aging import Aging
 from hashell.stack.crmd.transition.backoff import Backoff
 from hashell.stack.crmd.transition.connection_rounds import ConnectionRounds
 from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
-from hashell.stack.crmd.transition.fencing_hold import FencingHold
-from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
-from hashell.stack.crmd.transition.interlocks import Interlocks
-from hashell.stack.crmd.transition.overlap import Overlap
 from hashell.stack.crmd.transition.remote_batch import RemoteBatch
-from hashell.stack.crmd.transition.remote_guard import protect_reconnection
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
 from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.graph.transition import Action, Transition
 
 #: Seconds after which repeated refusals are reported as a problem.
 _TIMEOUT = 15.0

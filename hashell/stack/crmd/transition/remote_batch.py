@@ -7,7 +7,7 @@ remote connections. The wait is limited, because a node may be down.
 from __future__ import annotations
 
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.graph.transition import Action, Transition
 from hashell.stack.effects import SetTimer
 
 TIMER = "newcomers"

@@ -31,8 +31,8 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.graph.transition import Action, Transition
 from hashell.stack.crmd.transition.abort_detection import list_written_attributes
-from hashell.stack.crmd.transition.graph import Action, Transition
 
 #: Receives whether a delayed action may be sent.
 Release = Callable[[bool], None]

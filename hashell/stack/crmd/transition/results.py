@@ -15,9 +15,9 @@ from hashell.model.values.scalars import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.node_executor import DIRECT, NOT_YET
+from hashell.stack.crmd.graph.transition import Action, Completion
 from hashell.stack.crmd.transition.abort_detection import AbortReason, Finding, Removed, Result
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.crmd.transition.refusals import Refusals
 from hashell.stack.wire.pacemaker.envelope import payload
 

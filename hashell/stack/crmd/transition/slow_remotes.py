@@ -20,8 +20,8 @@ from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.history import CONTAINER
 from hashell.stack.crmd.forced_stop import force_stopped_role
-from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.graph.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.graph.transition import Action, Transition
 from hashell.stack.effects import SetTimer
 
 TIMER = "slow_remotes"

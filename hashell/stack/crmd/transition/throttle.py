@@ -8,7 +8,7 @@ from enum import IntEnum
 
 from hashell.model.values.scalars import integer
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.transition.graph import Action
+from hashell.stack.crmd.graph.transition import Action
 
 # Multiplier of the job limit for operations on remote connections.
 _CONNECTIONS = 4

@@ -15,7 +15,7 @@ from hashell.model.operation import effective_rc, possibly_active
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.scalars import integer_of
 from hashell.stack.crmd.context import CibCallback, Context
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.graph.transition import Action, Transition
 
 
 class UnreportedOperations:

@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.wait_reasons import Expiry, WaitReason
-from hashell.stack.crmd.transition.in_flight import FencingRequest
+from hashell.stack.crmd.graph.in_flight import FencingRequest
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.fencing.test_fenced_again import world_of
 from tests.stack.crmd.fencing.test_unfencing import GRAPH

@@ -8,8 +8,8 @@ from lxml import etree
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate, RequestFencing
 from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.graph.transition import unpack
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import unpack
 
 GRAPH = """<transition_graph cluster-delay="60s" stonith-timeout="60s" failed-stop-offset="INFINITY"
  failed-start-offset="INFINITY" transition_id="3"><synapse id="0"><action_set>

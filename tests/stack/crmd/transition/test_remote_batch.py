@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from lxml import etree
 
-from hashell.stack.crmd.transition.graph import Transition, unpack
+from hashell.stack.crmd.graph.transition import Transition, unpack
 from hashell.stack.crmd.transition.remote_batch import RemoteBatch
 from hashell.stack.crmd.transition.throttle import Throttle
 from tests.simulation.perfect import PerfectWorld

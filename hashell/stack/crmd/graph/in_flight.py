@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from hashell.stack.crmd.context import Period
-from hashell.stack.crmd.transition.graph import Action
+from hashell.stack.crmd.graph.transition import Action
 
 
 @dataclass(slots=True)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
-from hashell.stack.crmd.transition.overlap import Conflicts
-from tests.stack.crmd.transition.test_dependent_actions import order, pairs, primitive
+from hashell.stack.crmd.graph.transition import Action, Synapse, Transition
+from hashell.stack.crmd.holds.overlap import Conflicts
+from tests.stack.crmd.holds.test_dependent_actions import order, pairs, primitive
 
 RESOURCES = (
     f'<group id="g">{primitive("disk")}{primitive("db")}</group>{primitive("free")}{primitive("client")}'

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.values.ids import base_name
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.graph.transition import Action, Transition
 
 
 def find_postponable_actions(

@@ -21,8 +21,8 @@ from hashell.model.replica_list import ListPlan
 from hashell.model.values.scalars import integer, integer_of, is_true, scan_integer
 from hashell.model.values.scores import INFINITY, score
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
+from hashell.stack.crmd.graph.ready_queue import Lane, ReadyQueue
 from hashell.stack.crmd.options import parse_seconds
-from hashell.stack.crmd.transition.ready_queue import Lane, ReadyQueue
 
 
 class Completion(IntEnum):

@@ -7,10 +7,10 @@ from lxml import etree
 
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.fencing_lease_policy.chains import find_reachable
-from hashell.stack.crmd.transition.graph import Transition, unpack
-from hashell.stack.crmd.transition.promotion_guard import find_pending_nodes, find_unsafe_actions, probe_first
+from hashell.stack.crmd.graph.transition import Transition, unpack
+from hashell.stack.crmd.holds.promotion_guard import find_pending_nodes, find_unsafe_actions, probe_first
 from tests.simulation.policy import decide
-from tests.stack.crmd.transition.test_dependent_actions import (
+from tests.stack.crmd.holds.test_dependent_actions import (
     EVERYWHERE,
     PROMOTABLE,
     R,

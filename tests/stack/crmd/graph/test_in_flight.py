@@ -8,12 +8,12 @@ from lxml import etree
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, TransitionKey
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.effects import RequestFencing
+from hashell.stack.crmd.graph.in_flight import SentAction
+from hashell.stack.crmd.graph.transition import Action, unpack
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import RECHECK_TIMER
-from hashell.stack.crmd.transition.graph import Action, unpack
-from hashell.stack.crmd.transition.in_flight import SentAction
-from tests.stack.crmd.transition.test_dependent_actions import ONE, R, cluster
+from tests.stack.crmd.holds.test_dependent_actions import ONE, R, cluster
 
 UUID = "b" * 36
 TIMEOUT = DEFAULT_TIMEOUT_MS / 1000

@@ -8,8 +8,8 @@ from lxml import etree
 
 from hashell.model.operation.history import was_active
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
-from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.promotion_guard import add_inputs
+from hashell.stack.crmd.graph.transition import Action, Transition
+from hashell.stack.crmd.holds.promotion_guard import add_inputs
 
 
 def find_connection_hosts(cib: etree._Element, members: Collection[str]) -> set[tuple[str, str]]:

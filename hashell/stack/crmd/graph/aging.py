@@ -6,7 +6,7 @@ prevent every action that is sorted after its own.
 
 from __future__ import annotations
 
-from hashell.stack.crmd.transition.graph import OVERDUE, Action, Transition
+from hashell.stack.crmd.graph.transition import OVERDUE, Action, Transition
 
 _Instance = tuple[str, str]
 

@@ -22,7 +22,7 @@ from hashell.model.operation.history import was_active, was_promoted
 from hashell.model.operation.unfinished import UnfinishedOperation, find_unfinished_operations
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.ids import base_name
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.graph.transition import Action, Transition
 
 Place = tuple[str, str]  # a node name and a resource's history id
 _BEGINS = ("start", "migrate_from")

@@ -21,7 +21,7 @@ from hashell.model.operation.possibly_active import list_hidden, list_unreported
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer, integer_of, is_true
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
-from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
+from hashell.stack.crmd.graph.transition import Action, Synapse, Transition
 
 
 @dataclass(frozen=True)

@@ -10,13 +10,13 @@ from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.unfinished import AT_JOIN, mark_in_progress
 from hashell.stack.crmd.failover.scheduler_input import find_unsafe_starts
-from hashell.stack.crmd.transition.dependent_actions import (
+from hashell.stack.crmd.graph.in_flight import InFlightTable
+from hashell.stack.crmd.graph.transition import unpack
+from hashell.stack.crmd.holds.dependent_actions import (
     build_input_without,
     find_missing_actions,
     find_possible_dependents,
 )
-from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.in_flight import InFlightTable
 from tests.simulation.policy import decide
 
 NODES = ("n1", "n2", "n3")

@@ -22,12 +22,12 @@ from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, HoldEnd, WaitReason
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.effects import QueryPowerState
+from hashell.stack.crmd.graph.in_flight import FencingRequest, InFlightTable
+from hashell.stack.crmd.graph.transition import Action, Transition
+from hashell.stack.crmd.holds.fencing_loops import is_releasing_ticket
+from hashell.stack.crmd.holds.interlocks import Hold
+from hashell.stack.crmd.holds.postponed_stops import find_failed_resources
 from hashell.stack.crmd.membership.peers import Peer
-from hashell.stack.crmd.transition.fencing_loops import is_releasing_ticket
-from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import FencingRequest, InFlightTable
-from hashell.stack.crmd.transition.interlocks import Hold
-from hashell.stack.crmd.transition.postponed_stops import find_failed_resources
 from hashell.stack.effects import CancelTimer, SetTimer
 
 TIMER = "fencing-hold"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.transition.fencing_loops import is_releasing_ticket
+from hashell.stack.crmd.holds.fencing_loops import is_releasing_ticket
 
 RESOURCES = (
     '<group id="g"><primitive id="fs"/><primitive id="ip"/></group><clone id="ms"><primitive id="db"/></clone>'

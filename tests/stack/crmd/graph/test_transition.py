@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.transition.graph import Action, Transition, unpack
+from hashell.stack.crmd.graph.transition import Action, Transition, unpack
 from hashell.stack.crmd.transition.throttle import Mode, Throttle
 
 NODES = 3

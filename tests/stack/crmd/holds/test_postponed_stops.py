@@ -9,11 +9,11 @@ from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.in_flight import InFlightTable
-from hashell.stack.crmd.transition.interlocks import Interlocks
+from hashell.stack.crmd.graph.in_flight import InFlightTable
+from hashell.stack.crmd.graph.transition import unpack
+from hashell.stack.crmd.holds.interlocks import Interlocks
 from tests.simulation.policy import decide
-from tests.stack.crmd.transition.test_dependent_actions import (
+from tests.stack.crmd.holds.test_dependent_actions import (
     BESIDE,
     ONE,
     PROMOTABLE,

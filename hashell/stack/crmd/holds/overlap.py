@@ -15,8 +15,8 @@ from lxml import etree
 from hashell.model.fencing_lease_policy.chains import Chains
 from hashell.model.values.ids import base_name
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.graph.in_flight import InFlightTable, SentAction
+from hashell.stack.crmd.graph.transition import Action, Completion, Transition
 from hashell.stack.effects import SetTimer
 
 TIMER = "overlap"

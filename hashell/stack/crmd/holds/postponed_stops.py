@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.operation.history import has_failed
 from hashell.model.values.ids import base_name
-from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.crmd.graph.transition import Action, Transition
 
 _OPPOSITE_TASKS = {"stop": "start", "demote": "promote"}
 

@@ -21,17 +21,18 @@ from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, WaitReason
 from hashell.stack.crmd.context import Context, Period
-from hashell.stack.crmd.transition.dependent_actions import (
+from hashell.stack.crmd.graph.in_flight import FencingRequest, InFlightTable, InheritedOperation, SentAction
+from hashell.stack.crmd.graph.transition import Action, Transition
+from hashell.stack.crmd.holds.dependent_actions import (
     build_input_without,
     find_missing_actions,
     find_possible_dependents,
 )
-from hashell.stack.crmd.transition.fencing_loops import estimate_return, is_releasing_ticket
-from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.in_flight import FencingRequest, InFlightTable, InheritedOperation, SentAction
-from hashell.stack.crmd.transition.overlap import Conflicts
-from hashell.stack.crmd.transition.postponed_stops import find_failed_resources, find_premature_stops
-from hashell.stack.crmd.transition.promotion_guard import (
+from hashell.stack.crmd.holds.dropout import find_postponable_actions
+from hashell.stack.crmd.holds.fencing_loops import estimate_return, is_releasing_ticket
+from hashell.stack.crmd.holds.overlap import Conflicts
+from hashell.stack.crmd.holds.postponed_stops import find_failed_resources, find_premature_stops
+from hashell.stack.crmd.holds.promotion_guard import (
     PendingNode,
     fence_first,
     find_pending_nodes,
@@ -39,8 +40,7 @@ from hashell.stack.crmd.transition.promotion_guard import (
     probe_before_stops,
     probe_first,
 )
-from hashell.stack.crmd.transition.quorum_hold import find_postponable_actions
-from hashell.stack.crmd.transition.remote_guard import (
+from hashell.stack.crmd.holds.remote_guard import (
     fence_host_before_reconnecting,
     find_connection_hosts,
     migrate_guests_before_connections,

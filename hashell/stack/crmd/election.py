@@ -303,7 +303,7 @@ class Membership:
         self.states.write_quorum()
         if quorate:
             self.ctx.emit(SetTimer(QUORUM_TIMER, _QUORUM_SETTLES))
-            if self.te.holds.dropout_deadline is not None:
+            if self.te.dropout_hold.is_active:
                 self.te.restart("Quorum returned within dropout-tolerance")
         else:
             self.ctx.emit(CancelTimer(QUORUM_TIMER))

@@ -97,7 +97,7 @@ def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
     Each reason lists the resources that are delayed.
     """
-    for hold in (*te.holds.current, *te.fencing_hold.list_holds()):
+    for hold in (hold for rule in te.holds for hold in rule.list_holds()):
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
         peer = ctx.peers.get(hold.node)
         # The scheduler itself omits the starts that a node without a controller blocks.

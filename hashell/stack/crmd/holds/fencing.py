@@ -25,8 +25,8 @@ from hashell.stack.crmd.effects import QueryPowerState
 from hashell.stack.crmd.graph.in_flight import FencingRequest, InFlightTable
 from hashell.stack.crmd.graph.transition import Action, Transition
 from hashell.stack.crmd.holds.fencing_loops import is_releasing_ticket
-from hashell.stack.crmd.holds.interlocks import Hold
 from hashell.stack.crmd.holds.postponed_stops import find_failed_resources
+from hashell.stack.crmd.holds.rule import Hold, HoldRule
 from hashell.stack.crmd.membership.peers import Peer
 from hashell.stack.effects import CancelTimer, SetTimer
 
@@ -61,14 +61,14 @@ class _HeldNode:
     is_off: bool = False
 
 
-class FencingHold:
+class FencingHold(HoldRule):
     """The DC's holds on the fencing of lost nodes.
 
     `release(actions)` lets held actions of the running transition proceed, or requests a new transition.
     """
 
     def __init__(self, context: Context, in_flight: InFlightTable, release: Callable[[list[Action]], None]) -> None:
-        self._ctx = context
+        super().__init__(context)
         self._requests = in_flight[FencingRequest]
         self._release = release
         self._held: dict[str, _HeldNode] = {}
@@ -89,7 +89,6 @@ class FencingHold:
         return self._held.keys()
 
     def list_holds(self) -> Iterator[Hold]:
-        """Yield the holds in progress, for the DC's list of waits."""
         for name, held in self._held.items():
             period = Period(held.peer.away.since or 0.0, self._compute_deadline(held.peer))
             yield Hold(WaitReason.FENCING_HOLD, Expiry.FENCE, period, name, held.actions)
@@ -131,7 +130,7 @@ class FencingHold:
             return HoldEnd.TICKET
         return HoldEnd.SHUTDOWN if any(other.leaving for other in ctx.peers.active()) else None
 
-    def apply(self, graph: Transition) -> None:
+    def apply(self, graph: Transition, second: Transition | None) -> None:
         """Hold back a new transition's fencing of lost members, and the actions that only prepare their recovery."""
         self._joins = [self._hold_for_join(graph, name, tied) for name, tied in self._deferred.items()]
         self._held_otherwise = frozenset(graph.held)

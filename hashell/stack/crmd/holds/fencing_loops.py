@@ -1,4 +1,4 @@
-"""Decides how long fencing waits for a node that an earlier fencing request has probably just rebooted."""
+"""Holds back the fencing of a node that an earlier fencing request has probably just rebooted."""
 
 from __future__ import annotations
 
@@ -10,6 +10,11 @@ from hashell.model.fencing_lease_policy.chains import Chains
 from hashell.model.operation.history import may_be_promoted, was_active
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
+from hashell.model.wait_reasons import Expiry, WaitReason
+from hashell.stack.crmd.context import Context, Period
+from hashell.stack.crmd.graph.in_flight import FencingRequest, InFlightTable
+from hashell.stack.crmd.graph.transition import Transition
+from hashell.stack.crmd.holds.rule import Hold, HoldRule
 from hashell.stack.crmd.membership.peers import Peer
 
 # Seconds by which a device may report a power cycle before it takes effect.
@@ -18,6 +23,39 @@ _DEVICE_LAG = 5.0
 _LONGEST_BOOT = 300.0
 # Seconds by which a boot may take longer than the previous one.
 _BOOT_MARGIN = 10.0
+
+
+class RebootHold(HoldRule):
+    """Makes fencing wait while its target is probably booting after an earlier fencing.
+
+    The target stays unclean meanwhile, so its resources are recovered only once it has rejoined or been fenced.
+    Nothing waits while this site gives up a ticket, because another site acquires it regardless.
+    """
+
+    def __init__(self, context: Context, in_flight: InFlightTable) -> None:
+        super().__init__(context)
+        self._in_flight = in_flight
+        self._is_releasing_ticket = False
+
+    def read(self, cib: etree._Element) -> None:
+        self._is_releasing_ticket = is_releasing_ticket(cib)
+
+    def apply(self, graph: Transition, second: Transition | None) -> None:
+        self._current = []
+        if self._is_releasing_ticket:
+            return
+        requests = [request for request in self._in_flight[FencingRequest].values() if request.task == "reboot"]
+        for action in graph.actions.values():
+            if action.removes_node and action.fencing == "reboot" and (peer := self._ctx.peers.get(action.node)):
+                pending = (request.period.since for request in requests if request.node == action.node)
+                deadline = estimate_return(peer, pending, self._ctx.loss_detection)
+                if deadline > self._ctx.now:
+                    period = Period(peer.left, deadline)
+                    self._current.append(Hold(WaitReason.REBOOT, Expiry.FENCE, period, peer.name, [action]))
+                    self._hold(graph, [action], "the node to return from an earlier fencing")
+
+    def list_deadlines(self) -> list[float]:
+        return [hold.period.deadline for hold in self._current]
 
 
 def estimate_return(peer: Peer, pending: Iterable[float], detection: float) -> float:

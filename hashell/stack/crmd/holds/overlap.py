@@ -14,9 +14,11 @@ from lxml import etree
 
 from hashell.model.fencing_lease_policy.chains import Chains
 from hashell.model.values.ids import base_name
+from hashell.model.wait_reasons import Expiry, WaitReason
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.graph.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.graph.transition import Action, Completion, Transition
+from hashell.stack.crmd.holds.rule import Hold, HoldRule
 from hashell.stack.effects import SetTimer
 
 TIMER = "overlap"
@@ -31,15 +33,30 @@ _HIDDEN_TIES = etree.XPath(
 )
 
 
-class Overlap:
-    """Decides when a transition is superseded, and keeps it until its running actions have ended."""
+class Overlap(HoldRule):
+    """Decides when a transition is superseded, and holds back what conflicts with its running actions."""
 
     def __init__(self, context: Context, in_flight: InFlightTable) -> None:
-        self._ctx = context
+        super().__init__(context)
         self._in_flight = in_flight
+        self._configuration: etree._Element | None = None
         self.graphs: list[Transition] = []
         #: From the loss or fencing of a node until a transition completes without an abort.
         self.is_recovering = False
+
+    def read(self, cib: etree._Element) -> None:
+        self._configuration = cib.find("configuration")
+
+    def apply(self, graph: Transition, second: Transition | None) -> None:
+        self._current = []
+        running = self.list_running()
+        if not running or self._configuration is None:
+            return
+        conflicts = Conflicts(self._configuration)
+        for sent in running:
+            actions, key = conflicts.find(graph, sent.action), sent.action.key
+            self._current.append(Hold(WaitReason.ACTION, Expiry.FAIL, sent.period, sent.node, actions, key))
+            self._hold(graph, actions, f"{key} on {sent.node}")
 
     def is_due(self, graph: Transition) -> bool:
         """Return whether to supersede a transition that awaits results. If it is too early, set a timer."""
@@ -75,6 +92,7 @@ class Overlap:
 
     def stop(self) -> None:
         """Forget the superseded transitions, because this node is no longer the DC."""
+        super().stop()
         self.graphs, self.is_recovering = [], False
 
 

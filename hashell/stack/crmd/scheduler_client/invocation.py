@@ -226,8 +226,8 @@ class Scheduling:
             self.ctx.input_preparer.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning()),
         )
         self.te.unreported.read(cib)
-        self.te.holds.read(cib)
-        self.te.fencing_hold.read(cib)
+        for rule in self.te.holds:
+            rule.read(cib)
 
     def _postpone(self, delay: Delay) -> None:
         self._awaited, self._delay = "", delay
@@ -245,7 +245,7 @@ class Scheduling:
             self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
         elif not self.te.connection_rounds.review(answer):
             self.invoke()
-        elif (question := self.te.holds.dependency_input(answer)) is not None:
+        elif (question := self.te.interlocks.dependency_input(answer)) is not None:
             self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
             self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
         else:

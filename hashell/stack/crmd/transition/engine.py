@@ -22,10 +22,13 @@ from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.graph.aging import Aging
 from hashell.stack.crmd.graph.in_flight import InFlightTable, SentAction
 from hashell.stack.crmd.graph.transition import Action, Completion, Transition
+from hashell.stack.crmd.holds.dropout import DropoutHold
 from hashell.stack.crmd.holds.fencing import FencingHold
+from hashell.stack.crmd.holds.fencing_loops import RebootHold
 from hashell.stack.crmd.holds.interlocks import Interlocks
 from hashell.stack.crmd.holds.overlap import Overlap
 from hashell.stack.crmd.holds.remote_guard import protect_reconnection
+from hashell.stack.crmd.holds.rule import HoldRule
 from hashell.stack.crmd.membership.peers import TARGET_MARK, JoinPhase, Peer
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.backoff import Backoff
@@ -87,8 +90,17 @@ class TransitionEngine:
         self._remote_batch = RemoteBatch(context)
         self.slow_remotes = SlowRemotes(context, self.in_flight)
         self.connection_rounds = ConnectionRounds(context)
-        self.holds = Interlocks(context, self.in_flight)
+        self.interlocks = Interlocks(context, self.in_flight)
+        self.dropout_hold = DropoutHold(context)
         self.fencing_hold = FencingHold(context, self.in_flight, self._release)
+        #: The fencing hold is last, because it must not release an action that another rule holds.
+        self.holds: tuple[HoldRule, ...] = (
+            self.interlocks,
+            self.dropout_hold,
+            RebootHold(context, self.in_flight),
+            self.overlap,
+            self.fencing_hold,
+        )
         self.unreported = UnreportedOperations(context)
         self.replicas = ReplicaKeeper(context)
         self._unstarted: frozenset[str] = frozenset()
@@ -115,17 +127,15 @@ class TransitionEngine:
         self.graph, self._unstarted = graph, unstarted
         self.fencing_retries.clear()
         self.ctx.remotes.expect_fencing(action.node for action in graph.actions.values() if action.removes_node)
-        self.holds.add_orderings(graph)
+        self.interlocks.add_orderings(graph)
         self.overlap.forget_finished()
         self.overlap.is_recovering |= any(action.removes_node for action in graph.actions.values())
         graph.prioritize(self.failing, self._get_urgent_resources(), self._aging.get_age)
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
             graph.fail(action)
-        for action, cause in self.holds.of(graph, second, self.overlap.list_running()):
-            self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
-            graph.held.add(action.id)
-        self.fencing_hold.apply(graph)
+        for rule in self.holds:
+            rule.apply(graph, second)
         if graph.held or self.overlap.graphs:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
@@ -162,7 +172,7 @@ class TransitionEngine:
         """
         interval = self.ctx.options.recheck_interval
         due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
-        timeouts = [max(0.0, deadline - self.ctx.now) for deadline in self.holds.list_deadlines()]
+        timeouts = [max(0.0, deadline - self.ctx.now) for rule in self.holds for deadline in rule.list_deadlines()]
         connections = (*self.slow_remotes.list_deadlines(), *self.connection_rounds.list_deadlines())
         timeouts += (max(1.0, deadline - self.ctx.now) for deadline in connections)
         timeouts += [FENCING_RETRY] if self.fencing_retries else []
@@ -176,7 +186,7 @@ class TransitionEngine:
         """
         running = self.overlap.list_running()
         joining = {p.name for p in self.ctx.peers.active() if p.phase is JoinPhase.WELCOMED and p.takes_orders}
-        for sent in () if self.holds.quorate else self.in_flight[SentAction].values():
+        for sent in () if self.interlocks.quorate else self.in_flight[SentAction].values():
             may_outlive = sent.action.may_outlive_transition and sent not in running
             if sent.task == "stop" and sent.node in joining and may_outlive:
                 self.ctx.log(
@@ -189,13 +199,13 @@ class TransitionEngine:
 
     def stop(self) -> None:
         """Abandon the transition when this node resigns as DC. Actions already sent keep running."""
-        self.overlap.stop()
+        self.overlap.stop()  # first, so that the timers of its running actions are dropped too
         self._drop_timers()
         self.graph = Transition.empty()
         self._dismissed.clear()
         self.in_flight.resign()
-        self.holds.current.clear()
-        self.fencing_hold.stop()
+        for rule in self.holds:
+            rule.stop()
         self.replicas.stop()
         self.failing.clear()
         self._aging.clear()

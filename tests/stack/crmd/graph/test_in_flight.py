@@ -49,7 +49,7 @@ def start_transition(dc: Controller, *actions: str) -> Action:
 
 def is_held_behind(dc: Controller, task: str) -> bool:
     """Return whether the DC holds back a start of r while n1 reports `task` as running."""
-    dc.te.holds.read(cluster(R, "", ONE, "r", task))
+    dc.te.interlocks.read(cluster(R, "", ONE, "r", task))
     return not start_transition(dc, operation(1, "start", "r", "n1")).executed
 
 
@@ -77,7 +77,7 @@ def test_a_reelected_dc_does_not_apply_a_deadline_from_its_earlier_term(dc: Cont
 
 
 def test_a_stop_that_finishes_while_its_node_joins_does_not_time_out(dc: Controller) -> None:
-    dc.te.holds.read(etree.Element("cib"))
+    dc.te.interlocks.read(etree.Element("cib"))
     stop = start_transition(dc, operation(1, "stop", "r", "n1"), operation(2, "stop", "slow", "n2"))
     timer = dc.te.in_flight[SentAction][stop].timer
     peer = dc.ctx.peers.get("n1")

@@ -37,8 +37,8 @@ def done_now(question: etree._Element) -> set[str]:
     holds.read(question)
     graph = unpack(decide(question, 1))
     second = holds.dependency_input(graph)
-    held = [action for action, _ in holds.of(graph, None if second is None else unpack(decide(second, 0)))]
-    late = find_reachable((action.id for action in held), graph.followers())
+    holds.apply(graph, None if second is None else unpack(decide(second, 0)))
+    late = find_reachable(graph.held, graph.followers())
     assert any(graph.actions[number].is_change for number in late), "nothing waits"
     return {f"{a.task} {a.resource_id} {a.node}" for a in graph.actions.values() if a.is_change and a.id not in late}
 

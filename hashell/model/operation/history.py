@@ -22,6 +22,8 @@ NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 FAILOVER_PLAN_UUID: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 # Operations whose result is sent as a message instead of being recorded in the CIB.
 NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
+#: Origin of the failure that the DC records for an action without a result.
+LOST_ACTION: Final = "cib_action_update"
 #: The attribute for `Operation.recovered_by`, which Pacemaker ignores.
 RECOVERED_BY: Final = "recovered-by"
 MIGRATIONS: Final = ("migrate_to", "migrate_from")

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.client.fencing.gaps import device_users, find_fencing_gaps
 from hashell.lightclass import dataclass, field
-from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
+from hashell.model.scheduler_passes import prepare_preview
 from hashell.model.votes import Votes
 from hashell.stack.pengine import (
     QuorumPolicy,
@@ -280,7 +280,7 @@ class FaultSimulator:
 
         `cib` is modified in place to prepare it as scheduler input.
         """
-        SchedulerInputPreparer().prepare(cib, ())
+        prepare_preview(cib)
         ws = new_working_set(cib, now=self.now)
         run(ws)
         return ws

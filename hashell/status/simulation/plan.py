@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from lxml import etree
 
 from hashell.client.fencing.gaps import find_fencing_gaps_at
-from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_promoted
+from hashell.model.scheduler_passes import prepare_preview
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.stack.pengine import ResourceChange, Schedule, build_dot, resource_changes, schedule, upgrade
@@ -115,13 +115,12 @@ def schedule_cib(
 ) -> Schedule:
     """Run the scheduler on a copy of `cib` at the current time, and return its result.
 
-    `silent` holds the ids of lost nodes whose fencing leases have expired. As on the DC, the copy is first edited so
-    that eligible resources can leave those nodes without waiting for fencing. Pass `silent=None` for a saved scheduler
-    input, which already contains the DC's edits.
+    `silent` holds the ids of lost nodes whose fencing leases have expired. The copy is first edited as on the DC. Pass
+    `silent=None` for a saved scheduler input, which already contains the DC's edits.
     """
     newest = copy.deepcopy(cib)
     if silent is not None:
-        SchedulerInputPreparer().prepare(newest, silent)
+        prepare_preview(newest, silent)
         restore_start_records(newest, ("demote",))  # the DC waits for the result; after a stop, nothing is left to plan
     upgrade(newest)
     return schedule(newest, now=host_now(), output_scores=scores, show_utilization=utilization)

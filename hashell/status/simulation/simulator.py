@@ -106,15 +106,14 @@ class Simulation:
     def _scheduler_input(self) -> _Element:
         """Return a copy of the simulation's CIB to pass to the scheduler.
 
-        The simulation request may list lost nodes whose fencing leases have expired. The copy is then edited as the DC
-        would edit it, so that resources protected by a lease can fail over without waiting for fencing.
+        Unless the request asks for the CIB as it is, the copy is edited as the DC would edit it.
         """
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:
-            from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+            from hashell.model.scheduler_passes import prepare_preview
 
             states = [state for state in cib.iterfind("status/node_state") if state.get("uname") in silent]
-            SchedulerInputPreparer().prepare(cib, {integer_of(state, "id") for state in states})
+            prepare_preview(cib, {integer_of(state, "id") for state in states})
         return cib
 
     def _inject(self, ws: WorkingSet) -> None:

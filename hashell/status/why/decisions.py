@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from hashell.client.diagnostics import ChangeImpossible
 from hashell.model.data_records import Record, RecordReader
 from hashell.model.diagnostics import HashellError
-from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.query import CibQuery
+from hashell.model.scheduler_passes import prepare_preview
 from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.text.spelling import closest_match
 from hashell.model.values.dates import DateTime
@@ -64,7 +64,7 @@ class SchedulerDecisions(ABC):
         self.postponed = find_postponed_fencing(self._waits)
         self.fencing_retries = describe_fencing_retries(self._waits)
         # The resources recovered elsewhere before their lost node was fenced.
-        self.taken_over = {resource for _, resource in SchedulerInputPreparer().prepare(tree, silent)}
+        self.taken_over = {resource for _, resource in prepare_preview(tree, silent).taken_over}
         restore_start_records(tree, LEAVING)
         upgrade(tree)
         self.ws = new_working_set(tree, now=now or effective_now(tree, host_now()))

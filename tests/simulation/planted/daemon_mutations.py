@@ -89,9 +89,9 @@ FAULTS = (
     ),
     Fault(
         "decides-without-quorum",
-        f"{_CRMD}.scheduler_client.invocation",
-        "Scheduling._prepare_input",
-        '"true" if self.ctx.have_quorum else',
+        f"{_CRMD}.scheduler_client.passes",
+        "add_quorum",
+        '"true" if ctx.have_quorum else',
         '"true" if True else',
         "refusing_device",
     ),

@@ -9,7 +9,7 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.scheduler_passes import prepare_preview
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
@@ -51,7 +51,7 @@ def find_contradictions(cib: etree._Element, *, with_advice: bool = True) -> Ite
     Without `with_advice`, the remedies are dropped instead of tried, which saves most scheduler runs.
     """
     copy = deepcopy(cib)
-    SchedulerInputPreparer().prepare(copy, ())
+    prepare_preview(copy)
     restore_start_records(copy, LEAVING)
     upgrade(copy)
     now = effective_now(copy, from_epoch(NOW, 0))

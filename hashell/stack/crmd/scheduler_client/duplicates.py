@@ -6,18 +6,23 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.events import EventId
-from hashell.model.operation.duplicates import find_duplicates, read_duplicates
+from hashell.model.operation.duplicates import Duplicate, find_duplicates, read_duplicates
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.stack.crmd.context import Context
 
 
-def record_duplicates(ctx: Context, cib: etree._Element) -> None:
-    """Log and record each new occurrence in a scheduler input, and delete the records of deleted resources."""
-    known = {record.resource: record for record in read_duplicates(cib)}
+def list_duplicates(ctx: Context, cib: etree._Element) -> list[Duplicate]:
+    """Return the resources that several nodes report as active in a scheduler input."""
     names = (state.get("uname", "") for state in cib.iterfind("status/node_state"))
     disconnected = [name for name in names if (remote := ctx.remote(name)) is not None and not remote.here]
-    for found in find_duplicates(cib, int(ctx.epoch), disconnected):
+    return list(find_duplicates(cib, int(ctx.epoch), disconnected))
+
+
+def record_duplicates(ctx: Context, cib: etree._Element, duplicates: list[Duplicate]) -> None:
+    """Log and record those of the `duplicates` that are new to the CIB, and delete the records of deleted resources."""
+    known = {record.resource: record for record in read_duplicates(cib)}
+    for found in duplicates:
         if found.resource in known and set(found.evidence) <= set(known[found.resource].evidence):
             continue
         nodes = " ".join(found.nodes)

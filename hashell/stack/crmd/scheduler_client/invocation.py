@@ -11,6 +11,7 @@ from lxml import etree
 
 from hashell.model.cib.document import move_to_new_document
 from hashell.model.faults import RECURRING
+from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.wait_reasons import WaitReason
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
@@ -20,16 +21,9 @@ from hashell.stack.crmd.graph.transition import Completion, GraphError, Transiti
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.crmd.membership.unwritten_attributes import UnwrittenAttributes
 from hashell.stack.crmd.scheduler_client.attribute_usage import AttributeUsage
-from hashell.stack.crmd.scheduler_client.corrections import (
-    STATUS_PASSES,
-    find_unrecorded_members,
-    hide_recovered_failures,
-    nodes_with_maintenance,
-    record_takeovers,
-)
-from hashell.stack.crmd.scheduler_client.duplicates import record_duplicates
 from hashell.stack.crmd.scheduler_client.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler_client.orphan_bundles import Bundles
+from hashell.stack.crmd.scheduler_client.passes import DcDraft, prepare_input
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import CancelTimer, SetTimer
@@ -181,7 +175,7 @@ class Scheduling:
             self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})", fault=RECURRING)
             self._postpone(Delay(WaitReason.CIB, _RETRY))
             return
-        if unrecorded := find_unrecorded_members(self.ctx, root):
+        if unrecorded := _find_unrecorded_members(self.ctx, root):
             self.te.backoff.failed(self.ctx.now)  # the CIB may reject their states again
             for peer in unrecorded:
                 self._rejoin(peer, "to restore its state in the CIB")
@@ -191,43 +185,13 @@ class Scheduling:
             return
         cib = move_to_new_document(root)
         self.fencing.absent_peer.read(cib)
-        self._prepare_input(cib)
+        draft = DcDraft(cib, self.te, self.fencing, self.standing.expected, self._bundles)
+        prepare_input(draft)
+        self._failed_probes = draft.failed_probes
         self.attribute_usage = AttributeUsage.of(cib)
         self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), None
         self._asked_at = self.ctx.now
         self.ctx.emit(InvokeScheduler(self._awaited, cib))
-
-    def _prepare_input(self, cib: etree._Element) -> None:
-        """Turn the caller's copy of the CIB into the scheduler input, in place.
-
-        This adds the DC's id and the quorum state, and corrects the status section. It also records the failed probes,
-        fail counts and unfinished operations, which the DC needs when it runs the resulting transition.
-        """
-        cib.set("dc-uuid", str(self.ctx.node_id))
-        cib.set("have-quorum", "true" if self.ctx.have_quorum else "false")
-        self.ctx.remotes.read(cib)
-        self._bundles.keep(cib)
-        self.te.slow_remotes.hide(cib)
-        for correct in STATUS_PASSES:
-            correct(self.ctx, cib)
-        self.te.connection_rounds.prepare_input(cib)
-        self.te.replicas.prepare_input(cib)
-        record_duplicates(self.ctx, cib)
-        self.fencing.resting = nodes_with_maintenance(cib)
-        is_frozen = self.ctx.options.no_quorum_policy == "freeze"
-        self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib, is_frozen=is_frozen)
-        self.te.counts.record_existing(cib)
-        self.standing.expected.mark(cib)
-        hide_recovered_failures(cib)
-        if self.ctx.had_quorum and not self.ctx.have_quorum:
-            cib.set("no-quorum-panic", "1")
-        record_takeovers(
-            self.ctx,
-            self.ctx.input_preparer.prepare(cib, self.ctx.expired_lease_node_ids, self.ctx.peers.list_returning()),
-        )
-        self.te.unreported.read(cib)
-        for rule in self.te.holds:
-            rule.read(cib)
 
     def _postpone(self, delay: Delay) -> None:
         self._awaited, self._delay = "", delay
@@ -292,3 +256,10 @@ class Scheduling:
             self.invoke()
         elif self.ctx.state is State.TE and self.te.graph.complete:
             self.ctx.raise_input("PE_CALC", "retry")
+
+
+def _find_unrecorded_members(ctx: Context, cib: etree._Element) -> list[Peer]:
+    """Return the joined nodes that the CIB does not show as members, for example after a former DC's late write."""
+    recorded = {state.get("id") for state in filter(is_member, cib.iterfind("status/node_state"))}
+    joined = (peer for peer in ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED)
+    return [peer for peer in joined if str(peer.node_id) not in recorded]

@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption, copy_tree, nodes_matching
+from hashell.model.cib.document import copy_tree, nodes_matching
 from hashell.model.cib.node_kinds import compile_bundle_pattern, has_remote_node_in_maintenance
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import has_failed, is_failure
@@ -75,8 +75,12 @@ class ConnectionRounds:
         self._attempts.clear()
         self._unstopped.clear()
 
-    def prepare_input(self, cib: etree._Element) -> None:
-        """Count the failed starts in a scheduler input, and add the constraints that follow from them."""
+    def prepare_input(self, cib: etree._Element) -> list[etree._Element]:
+        """Count the failed starts in a scheduler input, and add the constraints that follow from them.
+
+        Return copies of the `<node_state>` elements that were added for new nodes, which the live CIB needs too.
+        """
+        added: list[etree._Element] = []
         self._expire()
         self._banned = {}
         recorded = dict(self._find_failed_starts(cib))
@@ -86,14 +90,14 @@ class ConnectionRounds:
                 self._count(failure)
         self._unstopped = set(unstopped)
         if not self._attempts and not self._ctx.remotes.has_new():
-            return
+            return added
         # That analysis is cached by version, and would take these constraints for permanent ones.
         self._ctx.input_preparer.analyse_configuration(cib)
         query = CibQuery(cib)
         for connection in query.primitives():
             name = connection.get("id", "")
             if (node := self._ctx.remote(name)) and node.is_new and not query.meta(connection).get("container"):
-                self._isolate_new_node(cib, name, node.active_before)
+                added += _isolate_new_node(cib, name, node.active_before)
             if (current := self._attempts.get(name)) is None:
                 continue
             _forget_cleaned_hosts(cib, name, current.failures)
@@ -117,6 +121,7 @@ class ConnectionRounds:
                 if count >= limit:
                     _add_ban(cib, {"rsc": name, "node": host})
                     self._banned[name] = needs_proof
+        return added
 
     def review(self, graph: Transition) -> bool:
         """Return whether the transition for the latest input may run, and begin the pause of each finished round.
@@ -142,22 +147,6 @@ class ConnectionRounds:
     def list_deadlines(self) -> list[float]:
         """Return the times at which the pauses end, and the scheduler must run again."""
         return [each.ends_at for each in self._attempts.values() if each.ends_at is not None]
-
-    def _isolate_new_node(self, cib: etree._Element, name: str, active: frozenset[str]) -> None:
-        """Place nothing on a new remote node, and make all but the `active` primitives wait for its probes.
-
-        The node gets a `<node_state>`, which a later DC finds too. An unseen node would be fenced after the first
-        failed attempt, and a resource that runs there would start elsewhere while the next member connects.
-        """
-        if _find_state(cib, name) is None:
-            state = etree.SubElement(cib.findall("status")[0], "node_state", remote_node="true", id=name, uname=name)
-            self._ctx.cib("cib_modify", "status", copy_tree(state), CallOption.CAN_CREATE)
-        _add_ban(cib, {"rsc-pattern": ".*", "node": name})
-        for unit in nodes_matching(cib, _PROBED_UNITS):
-            id = unit.get("id", "")
-            has_replica = unit.tag == "bundle" and any(map(compile_bundle_pattern(id).fullmatch, active))
-            if has_replica or any(part.get("id") in active for part in unit.iter("primitive")):
-                _add_ban(cib, {"rsc": id, "node": name, "resource-discovery": "never"})
 
     def _expire(self) -> None:
         """Forget the nodes that have connected or were deleted, and begin a new round after each pause."""
@@ -203,6 +192,26 @@ class ConnectionRounds:
         was_fenced = state is not None and integer_of(state, "node_fenced") != 0
         interval = query.parameters(connection).get("reconnect_interval")
         return not (was_fenced and interval_ms(interval) > 0)
+
+
+def _isolate_new_node(cib: etree._Element, name: str, active: frozenset[str]) -> list[etree._Element]:
+    """Place nothing on a new remote node, and make all but the `active` primitives wait for its probes.
+
+    If the node has no `<node_state>`, add one and return a copy, so that a later DC finds it too. An unseen node would
+    be fenced after the first failed attempt, and a resource that runs there would start elsewhere while the next member
+    connects.
+    """
+    added = []
+    if _find_state(cib, name) is None:
+        state = etree.SubElement(cib.findall("status")[0], "node_state", remote_node="true", id=name, uname=name)
+        added.append(copy_tree(state))
+    _add_ban(cib, {"rsc-pattern": ".*", "node": name})
+    for unit in nodes_matching(cib, _PROBED_UNITS):
+        id = unit.get("id", "")
+        has_replica = unit.tag == "bundle" and any(map(compile_bundle_pattern(id).fullmatch, active))
+        if has_replica or any(part.get("id") in active for part in unit.iter("primitive")):
+            _add_ban(cib, {"rsc": id, "node": name, "resource-discovery": "never"})
+    return added
 
 
 def _read_attempt_limit(query: CibQuery, connection: etree._Element) -> int:

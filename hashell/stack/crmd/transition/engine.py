@@ -13,7 +13,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption, copy_tree
 from hashell.model.events import EventId
 from hashell.model.operation import Operation, OperationResult, TransitionKey
-from hashell.model.operation.history import AgentTraits, node_history, record
+from hashell.model.operation.history import LOST_ACTION, AgentTraits, node_history, record
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scores import INFINITY
@@ -47,8 +47,6 @@ ACTION_TIMER = "action-"
 RECHECK_TIMER = "held-recheck"
 #: Seconds between attempts to fence a node after `stonith-max-attempts`, or while it has no device.
 FENCING_RETRY = 60.0
-#: Origin of the failure that the DC records for an action without a result.
-LOST_ACTION = "cib_action_update"
 # Seconds to wait after a refused action. The node refuses until its state changes, so retrying at once would spin.
 _REFUSED_PAUSE = 1.0
 # Seconds for a delayed result to pass through the CIB manager, once messages are delivered again.

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.scheduler_passes import Draft, Membership, end_abandoned_migrations
 from hashell.model.text.xml_format import parse
-from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.scheduler_client.corrections import end_abandoned_migrations
 
 REMOTE = 'class="ocf" provider="pacemaker" type="remote"'
 
@@ -23,18 +23,17 @@ DEPARTED = entry("start", 1) + entry("migrate_to", 5)
 
 
 def is_corrected(source: str, target: str, *, lost: str = "", agent: str = REMOTE) -> bool:
-    context = Context(3, "n3")
-    for number in (1, 2):
-        peer = context.peers.ensure(f"n{number}", number)
-        peer.member = peer.online = peer.name != lost
     states = "".join(
-        f'<node_state uname="{node}"><lrm><lrm_resources><lrm_resource id="r1" {agent}>{entries}'
+        f'<node_state uname="{node}" in_ccm="{node != lost}" crmd="{node != lost}">'
+        f'<lrm><lrm_resources><lrm_resource id="r1" {agent}>{entries}'
         "</lrm_resource></lrm_resources></lrm></node_state>"
         for node, entries in (("n1", source), ("n2", target))
     )
     cib = parse(f"<cib><status>{states}</status></cib>")
+    draft = Draft(cib, SchedulerInputPreparer(), has_fencing=True)
+    draft.membership = Membership.of(cib)
     before = etree.tostring(cib)
-    end_abandoned_migrations(context, cib)
+    end_abandoned_migrations(draft)
     return etree.tostring(cib) != before
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.stack.crmd.scheduler_client.corrections import find_orphan_failures
+from hashell.model.scheduler_passes import find_orphan_failures
 
 _PAIR = '<nvpair id="{0}" name="{1}" value="1"/>'
 _CIB = """<cib><configuration><resources>

@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.result_codes import ExecStatus
+from hashell.model.scheduler_passes import prepare_preview
 from hashell.model.text.xml_format import parse
-from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.scheduler_client.corrections import hide_unanswered_probes
 
 PRIMITIVE = '<primitive id="d"/>'
 HISTORY = """<lrm><lrm_resources><lrm_resource id="d"><lrm_rsc_op id="d_last_0" interval="0" call-id="1" {}/>
@@ -28,15 +27,12 @@ TIMED_OUT = f'op-status="{int(ExecStatus.TIMEOUT)}"'
     ],
 )
 def test_failed_probe(resource: str, elsewhere: str, is_online: bool, probe: str, is_hidden: bool) -> None:
-    context = Context(1, "n1")
-    peer = context.peers.ensure("n1", 1)
-    peer.member = peer.online = is_online
     member = HISTORY.format(f'operation="{elsewhere}" rc-code="0" op-status="0"')
     remote = HISTORY.format(f'operation="monitor" rc-code="1" {probe}')
     cib = parse(
         f"<cib><configuration><resources>{resource}</resources></configuration><status>"
-        f'<node_state id="1" uname="n1">{member}</node_state>'
+        f'<node_state id="1" uname="n1" in_ccm="{is_online}" crmd="{is_online}">{member}</node_state>'
         f'<node_state id="r1" uname="r1" remote_node="true">{remote}</node_state></status></cib>'
     )
-    hide_unanswered_probes(context, cib)
+    prepare_preview(cib)
     assert (cib.find("status/node_state[@id='r1']//lrm_rsc_op") is None) == is_hidden

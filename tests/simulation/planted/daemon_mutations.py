@@ -176,7 +176,7 @@ FAULTS = (
     ),
     Fault(
         "order-of-actions",
-        f"{_CRMD}.transition.graph",
+        f"{_CRMD}.graph.transition",
         "Transition.confirm",
         "if not synapse.missing:",
         "if True:",
@@ -184,7 +184,7 @@ FAULTS = (
     ),
     Fault(
         "failed-inputs-count",
-        f"{_CRMD}.transition.graph",
+        f"{_CRMD}.graph.transition",
         "Transition.fail",
         "self.synapses[place].priority < INFINITY",
         "False",

@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import replace
-from hashell.model.scheduler_passes import prepare_preview
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.ids import base_name
 from hashell.stack.pengine import is_disabled, is_outdated, schedule, upgrade
@@ -136,6 +135,8 @@ def _predict_actions(cib: etree._Element, now: float, busy: set[str]) -> dict[st
 
     Return their ids by action, including their parents and the dependent resources that will start after them.
     """
+    from hashell.model.scheduler_passes import prepare_preview  # not needed while everything runs
+
     question = copy.deepcopy(cib)
     prepare_preview(question)
     upgrade(question)

@@ -13,12 +13,12 @@ from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.stack.crmd.context import Context, Period
+from hashell.stack.crmd.graph.in_flight import FencingRequest, SentAction
+from hashell.stack.crmd.graph.transition import Action, Completion, Transition
 from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
 from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.in_flight import FencingRequest, SentAction
 
 #: Seconds after which a wait for a local daemon is reported as a problem.
 _DAEMON_TIMEOUT = 60.0
@@ -97,7 +97,7 @@ def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
 
     Each reason lists the resources that are delayed.
     """
-    for hold in (*te.holds.current, *te.fencing_hold.list_holds()):
+    for hold in (hold for rule in te.holds for hold in rule.list_holds()):
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)
         peer = ctx.peers.get(hold.node)
         # The scheduler itself omits the starts that a node without a controller blocks.

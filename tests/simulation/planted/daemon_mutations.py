@@ -89,9 +89,9 @@ FAULTS = (
     ),
     Fault(
         "decides-without-quorum",
-        f"{_CRMD}.scheduler_client.invocation",
-        "Scheduling._prepare_input",
-        '"true" if self.ctx.have_quorum else',
+        f"{_CRMD}.scheduler_client.passes",
+        "add_quorum",
+        '"true" if ctx.have_quorum else',
         '"true" if True else',
         "refusing_device",
     ),
@@ -176,7 +176,7 @@ FAULTS = (
     ),
     Fault(
         "order-of-actions",
-        f"{_CRMD}.transition.graph",
+        f"{_CRMD}.graph.transition",
         "Transition.confirm",
         "if not synapse.missing:",
         "if True:",
@@ -184,7 +184,7 @@ FAULTS = (
     ),
     Fault(
         "failed-inputs-count",
-        f"{_CRMD}.transition.graph",
+        f"{_CRMD}.graph.transition",
         "Transition.fail",
         "self.synapses[place].priority < INFINITY",
         "False",

@@ -8,12 +8,12 @@ from lxml import etree
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, TransitionKey
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.effects import RequestFencing
+from hashell.stack.crmd.graph.in_flight import SentAction
+from hashell.stack.crmd.graph.transition import Action, unpack
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import RECHECK_TIMER
-from hashell.stack.crmd.transition.graph import Action, unpack
-from hashell.stack.crmd.transition.in_flight import SentAction
-from tests.stack.crmd.transition.test_dependent_actions import ONE, R, cluster
+from tests.stack.crmd.holds.test_dependent_actions import ONE, R, cluster
 
 UUID = "b" * 36
 TIMEOUT = DEFAULT_TIMEOUT_MS / 1000
@@ -49,7 +49,7 @@ def start_transition(dc: Controller, *actions: str) -> Action:
 
 def is_held_behind(dc: Controller, task: str) -> bool:
     """Return whether the DC holds back a start of r while n1 reports `task` as running."""
-    dc.te.holds.read(cluster(R, "", ONE, "r", task))
+    dc.te.interlocks.read(cluster(R, "", ONE, "r", task))
     return not start_transition(dc, operation(1, "start", "r", "n1")).executed
 
 
@@ -77,7 +77,7 @@ def test_a_reelected_dc_does_not_apply_a_deadline_from_its_earlier_term(dc: Cont
 
 
 def test_a_stop_that_finishes_while_its_node_joins_does_not_time_out(dc: Controller) -> None:
-    dc.te.holds.read(etree.Element("cib"))
+    dc.te.interlocks.read(etree.Element("cib"))
     stop = start_transition(dc, operation(1, "stop", "r", "n1"), operation(2, "stop", "slow", "n2"))
     timer = dc.te.in_flight[SentAction][stop].timer
     peer = dc.ctx.peers.get("n1")

@@ -9,11 +9,11 @@ from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.model.operation.unfinished import find_unfinished_operations
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.in_flight import InFlightTable
-from hashell.stack.crmd.transition.interlocks import Interlocks
+from hashell.stack.crmd.graph.in_flight import InFlightTable
+from hashell.stack.crmd.graph.transition import unpack
+from hashell.stack.crmd.holds.interlocks import Interlocks
 from tests.simulation.policy import decide
-from tests.stack.crmd.transition.test_dependent_actions import (
+from tests.stack.crmd.holds.test_dependent_actions import (
     BESIDE,
     ONE,
     PROMOTABLE,
@@ -37,8 +37,8 @@ def done_now(question: etree._Element) -> set[str]:
     holds.read(question)
     graph = unpack(decide(question, 1))
     second = holds.dependency_input(graph)
-    held = [action for action, _ in holds.of(graph, None if second is None else unpack(decide(second, 0)))]
-    late = find_reachable((action.id for action in held), graph.followers())
+    holds.apply(graph, None if second is None else unpack(decide(second, 0)))
+    late = find_reachable(graph.held, graph.followers())
     assert any(graph.actions[number].is_change for number in late), "nothing waits"
     return {f"{a.task} {a.resource_id} {a.node}" for a in graph.actions.values() if a.is_change and a.id not in late}
 

@@ -18,7 +18,6 @@ from hashell.model.events import EventId
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.survivor_record import START_ALONE_CLIENT
 from hashell.status.history.evidence import Severity, Window, read_message
-from hashell.status.history.failover_steps import read_start_or_stop
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import name_requester, read_fenced, read_joined
@@ -368,7 +367,8 @@ class Investigation:
         own = [each for each in self._incident.failures if each.resource == failure.resource]
         start = max((start, *(each.when for each in own if each.when < failure.when)))
         results = self._timeline.lines_between(start, failure.when - _SLACK)
-        starts = (line for line in results if (failure.resource, "start") in read_start_or_stop(line))
+        results = [line for line in results if line.field(EventId.OPERATION_RESULT, "resource") == failure.resource]
+        starts = (line for line in results if line.field(EventId.OPERATION_RESULT, "action") == "start")
         start = max((start, *(line.when for line in starts)))
         end = min((failure.when + 1, *(failure.when for each in own if 0 < each.when - failure.when <= 1)))
         return self._timeline.build_window(start, end, failure.resource)

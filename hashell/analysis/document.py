@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -17,14 +17,14 @@ from hashell.analysis.causes import Cause, Certainty, Investigation
 from hashell.analysis.doubts import Leftover, check_services, find_leftovers, list_doubts
 from hashell.analysis.incidents import Incident, Kind, Trigger, find_incidents
 from hashell.analysis.replay import compare_input, prepare_cib
-from hashell.analysis.timeline import Evidence, Timeline
+from hashell.analysis.timeline import Evidence, Timeline, convert_time
 from hashell.analysis.triggers import find_triggers
 from hashell.health.results import Check, State
 from hashell.model.events import EventId
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.secrets import list_secret_values, redact_log_line
 from hashell.model.text.control_characters import strip_controls
-from hashell.model.values.scalars import clamp_epoch, integer
+from hashell.model.values.scalars import integer
 from hashell.status.history.evidence import Severity, read_message
 from hashell.status.history.log_clues import Sign
 from hashell.status.history.log_parser import LogLine
@@ -234,8 +234,7 @@ def _clean(value: Any, secrets: set[str], key: str = "") -> Any:
 
 def _format_time(timeline: Timeline, when: float) -> str:
     """Format a time as ISO 8601 in the cluster's zone, without an offset if the zone is unknown."""
-    zone = timezone(timedelta(seconds=timeline.clock.offset_at(when)))
-    moment = datetime.fromtimestamp(clamp_epoch(when), zone)
+    moment = convert_time(timeline.clock, when)
     return (moment if timeline.clock.samples else moment.replace(tzinfo=None)).isoformat(timespec="seconds")
 
 

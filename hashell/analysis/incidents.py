@@ -1,11 +1,14 @@
-"""Groups a timeline's node losses, fencing, failures and quorum losses into incidents, and measures the downtime."""
+"""Groups node losses, fencing, failures and quorum losses into incidents, and measures the downtime.
+
+`analyze`, `history failover` and the console's timeline all show these incidents.
+"""
 
 from __future__ import annotations
 
 import math
-from bisect import bisect_left
+from bisect import bisect_left, insort
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import NamedTuple
@@ -17,13 +20,14 @@ from hashell.model.events import EventId
 from hashell.model.result_codes import OcfCode
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.status.history.downtime import Change, sum_downtime
 from hashell.status.history.log_clues import ScheduledAction, Sign, is_from_stack
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import (
+    CLOCK_TOLERANCE,
     FORMING_SECONDS,
     LONGEST_FAILOVER,
     QUORUM_EVENTS,
+    Ring,
     find_rings,
     find_token_loss,
     read_fenced,
@@ -70,6 +74,16 @@ class Trigger:
     operation: Operation | None = None
     action: ScheduledAction | None = None
     places: str = ""  #: where a resource was active twice, as names or as a count
+    ring: Ring | None = None  #: for a loss, the membership that marked the node as failed
+    is_voter: bool = False  #: the lost node only provides quorum, so there is nothing to recover
+
+
+class Join(NamedTuple):
+    """`node` joined the membership, as `witness` reported."""
+
+    when: float
+    node: str
+    witness: str = ""
 
 
 class Outage(NamedTuple):
@@ -117,34 +131,76 @@ class Incident:
         return [each.operation for each in self.triggers if each.operation]
 
 
-def find_incidents(timeline: Timeline) -> list[Incident]:
-    """Return the incidents, oldest first."""
+def find_incidents(timeline: Timeline, *, only_losses: bool = False) -> list[Incident]:
+    """Return the incidents, oldest first. `only_losses` saves the time for those in which no node was lost."""
     states = _ResourceStates(timeline)
     triggers = [*_find_losses(timeline), *_find_fencing(timeline), *_find_failures(timeline, states)]
     triggers += _find_unmarked_losses(timeline, triggers)
     triggers += [*_find_quorum_losses(timeline), *_find_restarts(timeline), *_find_surplus_copies(timeline)]
     triggers += _find_planned_fencing(timeline, triggers)
-    idle = [line for line in timeline.lines if line.match(EventId.DC_IDLE)]
+    joins = _list_joins(timeline)
+    idle = _list_idle_times(timeline, triggers, joins)
+    incidents = group_triggers(triggers, idle, joins)
+    incidents += [] if only_losses else _find_planned_stops(timeline, incidents, idle)
+    incidents.sort(key=lambda each: each.start)
+    found = []
+    for incident, following in zip(incidents, [*(each.start for each in incidents[1:]), math.inf]):
+        if not only_losses or incident.first(Kind.LOST):
+            incident.outages = states.measure(incident, following, joins)
+            found.append(incident)
+    return found
+
+
+def group_triggers(triggers: Iterable[Trigger], idle: Sequence[float], joins: Sequence[Join]) -> list[Incident]:
+    """Return the incidents that triggers form, oldest first. `idle` has the times at which the DC became idle."""
     incidents: list[Incident] = []
     for trigger in sorted(triggers, key=lambda each: each.when):
-        incident = next((each for each in incidents[:-6:-1] if _continues(timeline, each, trigger)), None)
+        incident = next((each for each in incidents[:-6:-1] if _continues(joins, each, trigger)), None)
         if incident is None:
-            if incidents and _is_further_loss(timeline, incidents[-1], trigger):
+            if incidents and _is_further_trouble(joins, incidents[-1], trigger):
                 incidents[-1].end = min(incidents[-1].end, (trigger.since or trigger.when) - _LATE_RESULTS)
             if incidents and trigger.when <= incidents[-1].end:
                 incident = incidents[-1]
             else:
                 incidents.append(incident := Incident([]))
         incident.triggers.append(trigger)
-        if trigger.kind is not Kind.RESTARTED or not incident.end:
+        if trigger.is_voter:
+            incident.end = max(incident.end, trigger.when + _LATE_RESULTS)
+        elif trigger.kind is not Kind.RESTARTED or not incident.end:
             incident.end = _find_end(idle, trigger.when)
-    incidents = sorted((*incidents, *_find_planned_stops(timeline, incidents, idle)), key=lambda one: one.start)
-    for incident, following in zip(incidents, [*(each.start for each in incidents[1:]), math.inf]):
-        incident.outages = states.measure(incident, following)
     return incidents
 
 
-def _find_planned_stops(timeline: Timeline, others: list[Incident], idle: list[LogLine]) -> list[Incident]:
+def _list_idle_times(timeline: Timeline, triggers: list[Trigger], joins: Sequence[Join]) -> list[float]:
+    """Return when the DC became idle, except while it held a node's fencing, waited for quorum or was itself lost."""
+    regained = [line for line in timeline.lines if line.match(EventId.QUORUM_GAINED)]
+    waits: list[tuple[str, float, float]] = []
+    for each in triggers:
+        if each.kind is Kind.NO_QUORUM:
+            ends = (line.when for line in regained if line.node == each.node)
+            end = next((when for when in ends if 0 < when - each.when < LONGEST_FAILOVER), each.when)
+            waits.append((each.node, each.when, end))
+        elif each.ring:
+            ends = (join.when for join in joins if join.node == each.node != join.witness and join.when >= each.when)
+            waits.append((each.node, each.when, min(next(ends, math.inf), each.when + LONGEST_FAILOVER)))
+    idle = []
+    deadlines: dict[str, float] = {}
+    for line in timeline.lines:
+        if held := line.match(EventId.FENCING_HELD):
+            deadlines[held["node"]] = line.when + integer(held["remaining_ms"]) / 1000
+        elif ended := line.match(EventId.FENCING_HOLD_ENDED):
+            deadlines.pop(ended["node"], None)
+        elif line.match(EventId.DC_IDLE) and line.when > max(deadlines.values(), default=0.0):
+            idle.append(line)
+    return [e.when for e in idle if not any(node == e.node and start < e.when < end for node, start, end in waits)]
+
+
+def _list_joins(timeline: Timeline) -> list[Join]:
+    joined = ((line, ids) for line in timeline.lines if (ids := read_joined(line)))
+    return [Join(line.when, node, line.node) for line, ids in joined for node in timeline.names.of_ids(ids)]
+
+
+def _find_planned_stops(timeline: Timeline, others: list[Incident], idle: Sequence[float]) -> list[Incident]:
     """Return the transitions outside other incidents that stopped or demoted a resource, or were meant to."""
     done = (each for each in timeline.operations if each.outcome == "ok" and each.action in ("stop", "demote"))
     stops = [Trigger(each.when, Kind.STOPPED, each.node, each.evidence, each.resource) for each in done]
@@ -197,16 +253,19 @@ def _find_surplus_copies(timeline: Timeline) -> Iterator[Trigger]:
         yield Trigger(line.when, Kind.ACTIVE_TWICE, "", Evidence.of(line), name, places=places)
 
 
-def _is_further_loss(timeline: Timeline, incident: Incident, trigger: Trigger) -> bool:
-    """Return whether a node was lost or fenced only after an incident's nodes had been fenced or had returned."""
+def _is_further_trouble(joins: Sequence[Join], incident: Incident, trigger: Trigger) -> bool:
+    """Return whether a node was lost or fenced, or a monitor failed, only after an incident's nodes were dealt with.
+
+    A resource that keeps failing would otherwise prolong a failover forever, because the DC never becomes idle.
+    """
     victims = incident.victims
-    is_new = trigger.kind is Kind.LOST or (trigger.kind in _ABOUT_NODES and trigger.node not in victims)
+    is_monitor = trigger.operation is not None and trigger.operation.action == "monitor"
+    is_new = trigger.kind is Kind.LOST or ((trigger.kind in _ABOUT_NODES or is_monitor) and trigger.node not in victims)
     if not victims or not is_new or trigger.kind is Kind.RESTARTED or trigger.evidence.node in victims:
         return False
     settled = (trigger.since or trigger.when) - _SAME
     done = {each.node for each in incident.select(Kind.FENCED) if each.when < settled}
-    for line in timeline.lines_between(incident.triggers[0].when, settled):
-        done.update(timeline.names.of_ids(read_joined(line)))
+    done.update(each.node for each in joins if incident.triggers[0].when <= each.when <= settled)
     return done.issuperset(victims)
 
 
@@ -223,15 +282,15 @@ def _find_decision(timeline: Timeline, stop: Trigger) -> float:
     return max(saved, default=stop.when) if stop.node else stop.when
 
 
-def _find_end(idle: list[LogLine], when: float) -> float:
+def _find_end(idle: Sequence[float], when: float) -> float:
     """Return when the DC was next idle, with a margin for results that other nodes log later."""
-    index = bisect_left(idle, when, key=lambda line: line.when)
-    if index < len(idle) and idle[index].when - when < LONGEST_FAILOVER:
-        return idle[index].when + _LATE_RESULTS
+    index = bisect_left(idle, when)
+    if index < len(idle) and idle[index] - when < LONGEST_FAILOVER:
+        return idle[index] + _LATE_RESULTS
     return when + _SETTLING
 
 
-def _continues(timeline: Timeline, incident: Incident, trigger: Trigger) -> bool:
+def _continues(joins: Sequence[Join], incident: Incident, trigger: Trigger) -> bool:
     """Return whether a trigger is a further step in the loss or fencing of a node, even if the DC was idle between."""
     if trigger.kind is Kind.RESTARTED:
         involved = any(
@@ -239,7 +298,7 @@ def _continues(timeline: Timeline, incident: Incident, trigger: Trigger) -> bool
         )
         stop = any(each.node == trigger.node and each.action == "stop" for each in incident.failures)
         is_first = not incident.select(Kind.RESTARTED, node=trigger.node)
-        if trigger.node in incident.victims and is_first and not _has_rejoined(timeline, incident, trigger):
+        if trigger.node in incident.victims and is_first and not _has_rejoined(joins, incident, trigger):
             return True
         return is_first and (involved or stop) and trigger.since <= incident.end < trigger.when + LONGEST_FAILOVER
     earlier = incident.select(*_ABOUT_NODES, node=trigger.node)
@@ -250,17 +309,18 @@ def _continues(timeline: Timeline, incident: Incident, trigger: Trigger) -> bool
     fenced = incident.first(Kind.FENCED, node=trigger.node)
     if fenced and trigger.when - fenced.when > (FORMING_SECONDS if trigger.kind is Kind.LOST else _SAME):
         return False
-    return bool(fenced) or not _has_rejoined(timeline, incident, trigger)
+    return bool(fenced) or not _has_rejoined(joins, incident, trigger)
 
 
-def _has_rejoined(timeline: Timeline, incident: Incident, trigger: Trigger) -> bool:
+def _has_rejoined(joins: Sequence[Join], incident: Incident, trigger: Trigger) -> bool:
     """Return whether the trigger's node joined the others again between the incident and the trigger."""
     # A second loss is another incident even if the node had joined before the first one was over.
     start = incident.select(*Kind, node=trigger.node)[0].when if trigger.kind is Kind.LOST else incident.end
-    for line in timeline.lines_between(start, trigger.since or trigger.when):
-        if line.node != trigger.node and trigger.node in timeline.names.of_ids(read_joined(line)):
-            return True
-    return False
+    return _has_joined(joins, trigger.node, start, trigger.since or trigger.when)
+
+
+def _has_joined(joins: Sequence[Join], node: str, start: float, end: float) -> bool:
+    return any(start <= each.when <= end and each.node == node != each.witness for each in joins)
 
 
 def _find_losses(timeline: Timeline) -> Iterator[Trigger]:
@@ -268,13 +328,14 @@ def _find_losses(timeline: Timeline) -> Iterator[Trigger]:
     for ring in find_rings(lines, timeline.names):
         near = timeline.lines_between(ring.when - 2 * FORMING_SECONDS, ring.when + _SAME)
         near = [line for line in near if line.node in ring.formed]
-        since, noticed = find_token_loss([(line.when, line) for line in near], ring)
+        since, noticed = find_token_loss(near, ring)
         warned = timeline.find(since, ring.when, Sign.TOKEN_WARNING)
         noticed = min((noticed or ring.when - 1, *(each.line.when for each in warned)))
         line = next((each for each in near if each.field(EventId.MEMBERSHIP_FORMED, "ring") == ring.name), None)
         if line is not None:
+            evidence, is_voter = Evidence.of(line), timeline.names.are_voters(ring.ids)
             for node in timeline.names.of_ids(ring.ids):
-                yield Trigger(ring.when, Kind.LOST, node, Evidence.of(line), since=since, noticed=noticed)
+                yield Trigger(ring.when, Kind.LOST, node, evidence, "", since, noticed, ring=ring, is_voter=is_voter)
 
 
 def _find_unmarked_losses(timeline: Timeline, triggers: list[Trigger]) -> list[Trigger]:
@@ -391,11 +452,15 @@ class _ResourceStates:
     """The starts, stops and promotions of each resource."""
 
     def __init__(self, timeline: Timeline) -> None:
-        self._names = timeline.names
+        self._timeline, self._names = timeline, timeline.names
         self._changes: dict[str, list[Operation]] = defaultdict(list)
         for each in timeline.operations:
             if each.outcome == "ok" and each.action in ("start", "stop", "promote", "demote", "migrate_from", "probe"):
                 self._changes[each.resource].append(each)
+        for line in timeline.lines:
+            for name in line.field(EventId.LEASE_RESUMED, "resources").split():
+                resumed = Operation(line.when, name, "resume", line.node, "ok", 0, 0, Evidence.of(line))
+                insort(self._changes[name], resumed, key=lambda each: each.when)
 
     def _before(self, resource: str, when: float) -> list[Operation]:
         changes = self._changes[resource]
@@ -417,26 +482,69 @@ class _ResourceStates:
                 home = ""
         return home
 
-    def measure(self, incident: Incident, following: float) -> list[Outage]:
+    def _infer_home(self, resource: str, home: str | None, move: Operation | None, incident: Incident) -> str | None:
+        """Return where a resource ran before a node loss, although the lost node's log is often missing.
+
+        `home` is what the earlier operations show, and `move` is the resource's first start or stop in the incident.
+        """
+        losses = [each for each in incident.select(Kind.LOST) if move is None or each.since <= move.when]
+        lost = [each.node for each in losses if each.node in incident.victims]
+        listed = [node for node in lost if resource in self._names.running.get(node, ())]
+        if not lost or home in lost:
+            return home
+        if move is None:
+            return listed[0] if listed and not home and resource not in self._names.copied else home
+        has_input = any(incident.start <= each.when <= incident.end for each in self._timeline.inputs)
+        is_complete = has_input or all(self._timeline.covers(node, incident.start) for node in lost)
+        if home == "" and is_complete and not listed:
+            return home
+        if move.action in ("stop", "demote"):
+            return home or move.node
+        has_failed = any(e.resource == resource and e.node == home and e.when <= move.when for e in incident.failures)
+        if has_failed or (not listed and self._was_under_way(move, losses[0].when)):
+            return home
+        return listed[0] if listed else move.node if move.node in lost else lost[0]
+
+    def _was_under_way(self, start: Operation, loss: float) -> bool:
+        """Return whether a start had begun before a loss: it ended before the DC or a precomputed plan reacted."""
+        if start.action != "start" or start.resource not in self._names.running.get(start.node, ()):
+            return False
+        after = self._timeline.lines_between(loss, loss + LONGEST_FAILOVER)
+        if any(start.resource in line.field(EventId.FAILOVER_STARTED, "resources").split() for line in after):
+            return False
+        decisions = (line.when for line in after if line.field(EventId.TRANSITION_STARTED, "actions") not in ("", "0"))
+        return start.when < next(decisions, -math.inf) + CLOCK_TOLERANCE
+
+    def measure(self, incident: Incident, following: float, joins: Sequence[Join]) -> list[Outage]:
         """Return the downtime of each resource in an incident. `following` is the start of the next one.
 
         A promotable resource is down while it has no promoted instance. Other clones and fence devices do not count.
         """
         outages = []
+        ends, victims = min(incident.end, following), incident.victims
+        losses = [each for each in incident.select(Kind.LOST) if each.node in victims]
+        # A node that returns in time keeps its resources.
+        stalled = {each.node for each in losses if _has_joined(joins, each.node, each.when, incident.end)}
+        stalled -= {each.node for each in incident.select(Kind.FENCED, Kind.RESTARTED)}
         for resource in sorted({*self._changes, *(each.resource for each in incident.failures)} - self._names.devices):
             changes = self._changes[resource]
             is_promotable = any(each.action == "promote" or each.rc == OcfCode.PROMOTED for each in changes)
             if resource in self._names.copied and not is_promotable:
                 continue
-            home = self._find_home(resource, incident.start, is_promotable=is_promotable)
-            failed = [each for each in incident.failures if each.resource == resource and each.action != "probe"]
-            times = [each.when for each in failed if each.node == home or (home is None and not is_promotable)]
-            if home and home in incident.victims:
-                gone = incident.select(Kind.LOST, Kind.FENCED, node=home) or incident.select(Kind.SCHEDULED, node=home)
-                times += [each.since or each.when for each in gone]
             first = bisect_left(changes, incident.start - (not incident.is_planned), key=lambda each: each.when)
             later = changes[first : bisect_left(changes, incident.end, key=lambda each: each.when) + 200]
-            ends = min(incident.end, following)
+            home = self._find_home(resource, incident.start, is_promotable=is_promotable)
+            # A start on a node that is already out of contact recovers nothing.
+            vain = [c for c in later if _is_up(c, is_promotable=is_promotable) and _is_out_of_contact(c, losses)]
+            home, later = home or (vain[0].node if vain else home), [c for c in later if c not in vain]
+            actions = ("promote", "demote") if is_promotable else ("start", "stop", "resume")
+            move = next((c for c in later if incident.start <= c.when <= ends and c.action in actions), None)
+            home = self._infer_home(resource, home, move, incident)
+            failed = [each for each in incident.failures if each.resource == resource and each.action != "probe"]
+            times = [each.when for each in failed if each.node == home or (home is None and not is_promotable)]
+            if home and home in victims and (move or home not in stalled):
+                gone = incident.select(Kind.LOST, Kind.FENCED, node=home) or incident.select(Kind.SCHEDULED, node=home)
+                times += [each.since or each.when for each in gone]
             times += [
                 c.when for c in later if c.when <= ends and c.action in ("stop", "demote") and home in (None, c.node)
             ]
@@ -450,27 +558,35 @@ class _ResourceStates:
                 last = self._before(resource, incident.start)[-1]
                 times += [last.when] if last.action == "stop" and incident.start - last.when < _SETTLING else []
             if times:
-                outages.append(_sum_outage(resource, min(times), ends, [*failed, *later], is_promotable))
+                moved = max((c.when for c in later if c.when <= ends and c.action in actions), default=0.0)
+                harmful = [each for each in losses if each.node not in stalled or each.since < moved]
+                outages.append(_sum_outage(resource, min(times), ends, [*failed, *later], harmful, is_promotable))
         return outages
 
 
-def _sum_outage(resource: str, start: float, end: float, operations: list[Operation], is_promotable: bool) -> Outage:
-    """Follow a resource that went down at `start` through its further failures, to its first start after them."""
-    changes: list[Change] = []
-    home = ""
-    for each in sorted(
-        (each for each in operations if each.when >= start), key=lambda one: (one.when, one.evidence.line)
-    ):
-        if not home and not each.is_failure and _is_up(each, is_promotable=is_promotable):
-            home = each.node
-            changes.append(Change(each.when, home, True))
+def _is_out_of_contact(operation: Operation, losses: list[Trigger]) -> bool:
+    return any(e.node == operation.node and e.since - CLOCK_TOLERANCE <= operation.when < e.when for e in losses)
+
+
+def _sum_outage(
+    resource: str, start: float, end: float, operations: list[Operation], losses: list[Trigger], is_promotable: bool
+) -> Outage:
+    """Follow a resource that went down at `start` through further failures and losses, to the next start."""
+    operations = sorted((each for each in operations if each.when >= start), key=lambda e: (e.when, e.evidence.line))
+    home, since, seconds = "", start, 0.0
+    for each in sorted((*operations, *losses), key=lambda one: one.since if isinstance(one, Trigger) else one.when):
+        if isinstance(each, Trigger):
+            if each.node == home:
+                home, since = "", each.since
+        elif not home and not each.is_failure and _is_up(each, is_promotable=is_promotable):
+            seconds += each.when - since
+            home, since = each.node, each.when
         elif each.node == home and each.when <= end and (each.is_failure or each.action in ("stop", "demote")):
-            home = ""
-            changes.append(Change(each.when, each.node, False))
-    return Outage(resource, start, changes[-1].when if home else None, home, sum_downtime(changes, start))
+            home, since = "", each.when
+    return Outage(resource, start, since if home else None, home, seconds)
 
 
 def _is_up(change: Operation, *, is_promotable: bool) -> bool:
     if change.action == "probe":
         return change.rc == (OcfCode.PROMOTED if is_promotable else OcfCode.OK)
-    return change.action == "promote" if is_promotable else change.action in ("start", "migrate_from")
+    return change.action == "promote" if is_promotable else change.action in ("start", "migrate_from", "resume")

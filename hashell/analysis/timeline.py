@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime, timedelta, timezone
 from functools import cached_property, partial
 from itertools import pairwise
 from statistics import median
@@ -22,14 +23,14 @@ from hashell.model.operation import effective_rc
 from hashell.model.operation.history import read_expected_rc
 from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result, describe_failed_result
 from hashell.model.values.ids import base_name
-from hashell.model.values.scalars import integer, integer_of
+from hashell.model.values.scalars import clamp_epoch, integer, integer_of
 from hashell.status.history import log_clues
 from hashell.status.history.evidence import LOOKBACK, Window, find_usual, list_words, select_evidence
 from hashell.status.history.legacy_logs import judge_result, read_result
 from hashell.status.history.log_clues import Reason, Sign, classify_reason
 from hashell.status.history.log_files import MOST_LINES, build_size_error
 from hashell.status.history.log_parser import LogLine, SampledClock, merge_logs, read_numbered_lines, split_line
-from hashell.status.history.membership_changes import LONGEST_FAILOVER, read_ring
+from hashell.status.history.membership_changes import CLOCK_TOLERANCE, LONGEST_FAILOVER, read_ring, slice_lines
 from hashell.status.history.names import Names
 from hashell.status.history.report_layout import Report, SavedInput, read_cib
 
@@ -102,22 +103,39 @@ class Operation:
         return describe_failed_result(self.rc, self.status, self.expected).lower()
 
 
+class Excerpt(NamedTuple):
+    """Log lines that have already been read, as from a live cluster, in order of time."""
+
+    lines: list[LogLine]
+    names: Names
+    clock: SampledClock
+    dcs: Collection[str] = ()  #: the node that saved each scheduler input
+
+
 class Timeline:
     """What a report says happened, in order of time. Times are epoch seconds on the clock of one node."""
 
     def __init__(
-        self, report: Report, progress: Callable[[str], None] = lambda step: None, period: tuple[float, float] = _ALWAYS
+        self,
+        report: Report,
+        progress: Callable[[str], None] = lambda step: None,
+        period: tuple[float, float] = _ALWAYS,
+        *,
+        excerpt: Excerpt | None = None,
     ) -> None:
-        """Read a report, but only around `period` if the whole is too large. Raises HashellError if that is, too."""
-        self.report, self.clock = report, report.clock
+        """Read a report, but only around `period` if the whole is too large. Raises HashellError if that is, too.
+
+        `excerpt` replaces the report's logs and names.
+        """
+        self.report, self.clock = report, excerpt.clock if excerpt else report.clock
         self.is_clipped = sum(log.relevant for log in report.logs) > MOST_LINES
         if self.is_clipped and period == _ALWAYS:
             raise build_size_error()
         self._limits = (period[0] - _MARGIN, period[1] + _MARGIN) if self.is_clipped else _ALWAYS
         self._room = MOST_LINES if self.is_clipped else math.inf
         self.periods: dict[str, tuple[float, float]] = {}  #: what each node's cluster logs cover
-        logs = self._read_logs(progress)
-        self.skews = _measure_skews(logs, Counter(each.node for each in report.inputs))
+        logs = self._split_by_node(excerpt.lines) if excerpt else self._read_logs(progress)
+        self.skews = _measure_skews(logs, Counter(excerpt.dcs if excerpt else (each.node for each in report.inputs)))
         self.lines = sorted((line for node in logs for line in self._align(logs[node], node)), key=_time_of)
         for node, (first, last) in self.periods.items():
             self.periods[node] = (first - self.skews.get(node, 0.0), last - self.skews.get(node, 0.0))
@@ -129,7 +147,9 @@ class Timeline:
         self.scheduled = [(line, found) for line in self.lines if (found := log_clues.read_scheduled_action(line.text))]
         cib = report.final_cib
         names = Names() if cib is None else Names.of(cib)
-        self.names = lightclass.replace(names, nodes={**self._learn_node_ids(), **report.node_ids})
+        # What ran at the end of a report says nothing about earlier times.
+        names = lightclass.replace(names, nodes={**self._learn_node_ids(), **report.node_ids}, running={})
+        self.names = excerpt.names if excerpt else names
         #: Without the time zone, the epoch times in CIBs cannot be related to the logs, and only the logs are used.
         self.has_one_clock = bool(self.clock.samples) or not self.periods
         progress("reading the operation histories")
@@ -138,7 +158,7 @@ class Timeline:
         self.failed = {(each.resource, each.node) for each in self.operations if each.outcome == "failed"}
 
     def lines_between(self, start: float, end: float) -> list[LogLine]:
-        return self.lines[bisect_left(self.lines, start, key=_time_of) : bisect_right(self.lines, end, key=_time_of)]
+        return slice_lines(self.lines, start, end)
 
     def find(self, start: float, end: float, *signs: Sign, node: str = "") -> list[Observation]:
         """Return the clues of the given kinds that `node`, by default any, logged within a period."""
@@ -199,6 +219,13 @@ class Timeline:
         """Return whether the report has the node's log for that time."""
         first, last = self.periods.get(node, (0.0, 0.0))
         return first <= when <= last
+
+    def _split_by_node(self, lines: list[LogLine]) -> dict[str, list[LogLine]]:
+        logs: dict[str, list[LogLine]] = defaultdict(list)
+        for line in lines:
+            logs[line.node].append(line)
+        self.periods = {node: (own[0].when, own[-1].when) for node, own in logs.items()}
+        return logs
 
     def _read_logs(self, progress: Callable[[str], None]) -> dict[str, list[LogLine]]:
         report, is_relevant = self.report, log_clues.build_relevance_test()
@@ -394,6 +421,11 @@ _NEEDS_FENCING = (
 )
 
 
+def convert_time(clock: SampledClock, when: float) -> datetime:
+    """Return an epoch time in the zone that the cluster had then. Every rendering of an incident uses this zone."""
+    return datetime.fromtimestamp(clamp_epoch(when), timezone(timedelta(seconds=clock.offset_at(when))))
+
+
 def _judge(action: str, rc: int, status: int, expected: int | None) -> str:
     """Return the outcome of an operation. A monitor also fails if it finds the resource in another role."""
     if action == "monitor" and not status and expected is not None:
@@ -418,9 +450,12 @@ def _time_of(item: LogLine | Operation) -> float:
 def _measure_skews(logs: Mapping[str, list[LogLine]], inputs: Counter[str]) -> dict[str, float]:
     """Return the seconds by which nodes' clocks were ahead, judging by when they logged the same memberships."""
     formed = {node: {ring: line.when for line in lines if (ring := read_ring(line))} for node, lines in logs.items()}
-    reference = max(sorted(formed), key=lambda node: (bool(formed[node]), inputs[node]), default="")
+    reference = max(sorted(formed), key=lambda node: (bool(formed[node]), inputs[node], len(formed[node])), default="")
     skews = {}
     for node, rings in formed.items():
-        if ahead := [when - formed[reference][ring] for ring, when in rings.items() if ring in formed[reference]]:
-            skews[node] = median(ahead)
-    return {node: skew for node, skew in skews.items() if abs(skew) >= _LEAST_SKEW}
+        pairs = [(when, formed[reference][ring]) for ring, when in rings.items() if ring in formed[reference]]
+        is_precise = any(own % 1 for own, _ in pairs) and any(other % 1 for _, other in pairs)
+        skew = median(own - other for own, other in pairs) if pairs else 0.0
+        if abs(skew) >= (CLOCK_TOLERANCE if is_precise else _LEAST_SKEW):
+            skews[node] = skew
+    return skews

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import random
 import re
 import textwrap
@@ -15,7 +14,6 @@ import pytest
 
 from hashell.analysis.document import Document
 from tests.analysis.reports import analyze_paths, find_recording, unpack_recording
-from tests.support.hashellcommand import Hashell
 
 CASES = [("frozen-node", "2.1.5"), ("failed-stop", "3.0.0")]
 STAMP = r"(?:Dec 31 |2026-12-31T)(\d\d:\d\d:\d\d)\S* "
@@ -105,11 +103,3 @@ def test_unknown_error_of_any_daemon_at_any_time_is_left_over(tmp_path: Path) ->
         log.write_text("\n".join((*lines[:index], error, *lines[index:])))
         document = analyze_paths(log)
         assert document["inconclusive"] and [each["line"] for each in document["leftovers"]] == [index + 1]
-
-
-@pytest.mark.parametrize(("name", "release"), CASES)
-def test_history_gives_the_same_downtime(name: str, release: str, hashell: Hashell) -> None:
-    path = find_recording(name, release)
-    seconds = max(each["seconds"] for each in analyze_paths(path)["incidents"][-1]["downtime"])
-    failover = json.loads(hashell("--report", str(path), "history", "failover", "--output-as=json").out)
-    assert failover["seconds"] == pytest.approx(seconds, abs=1)

@@ -1,23 +1,30 @@
-"""The console's timeline document: events grouped into episodes, such as a node loss and the recovery from it."""
+"""The console's timeline document. Each episode is an incident, or a run of routine events."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+import math
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
+from hashell.analysis.incidents import Join, Kind, Trigger, group_triggers
+from hashell.analysis.timeline import Evidence
 from hashell.lightclass import replace
 from hashell.model.events import Event, EventId
 
 #: A longer pause between two events ends an episode.
 QUIET_SECONDS = 60
-# A node that goes down this soon after other trouble, such as a failed stop, belongs to the same episode.
+# Events that are at most this many seconds apart count as cause and effect.
 _CONSEQUENCE_SECONDS = 2
 # This many simultaneous events of one kind share a row.
 _MANY = 5
-_ABOUT_NODES = ("node", "fencing")
-# The kinds of trouble that can take a node down. Other trouble, such as a missing DC, is a symptom.
-_CAUSES = (*_ABOUT_NODES, "failure")
+_KINDS = {
+    EventId.FENCING_REQUESTED: Kind.REQUESTED,
+    EventId.FENCING_SUCCEEDED: Kind.FENCED,
+    EventId.FENCING_CONFIRMED: Kind.FENCED,
+    EventId.FENCING_FAILED: Kind.NOT_FENCED,
+    EventId.QUORUM_LOST: Kind.NO_QUORUM,
+}
 
 
 def build_timeline(
@@ -29,24 +36,68 @@ def build_timeline(
     be rolled back.
     """
     events = [replace(each, text=f"configuration: {changes[each]}") if each in changes else each for each in events]
-    episodes: list[list[Event]] = [[]]
-    for when, group in groupby(events, key=lambda event: event.when):
-        simultaneous = _combine_alike(list(group))
-        if _awaits_fencing(episodes[-1]):  # the incident continues after a change, and includes the recovery
-            edits = [event for event in simultaneous if event.id is EventId.CONFIGURATION_CHANGED]
-            episodes[-1:-1] = [edits]
-            simultaneous = [event for event in simultaneous if event not in edits]
-        if episodes[-1] and any(_begins_episode(event, episodes[-1]) for event in simultaneous):
-            episodes[-1:] = _split_before_symptoms(episodes[-1], when)
-        episodes[-1] += simultaneous
-    ordered = sorted(filter(None, episodes), key=lambda episode: episode[0].when)
-    return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(ordered)]}
+    rows = [row for _, group in groupby(events, key=lambda event: event.when) for row in _combine_alike(list(group))]
+    joins = [Join(each.when, each.subject) for each in rows if each.kind == "node" and not each.bad]
+    incidents = group_triggers(_list_triggers(rows), sorted(_estimate_idle_times(rows)), joins)
+    periods = [(each.start, each.end) for each in reversed(incidents)]
+    episodes: dict[tuple[float, ...], list[Event]] = {}
+    key: tuple[float, ...] = ()
+    for previous, event in zip([None, *rows], rows):
+        pause = event.when - previous.when if previous else math.inf
+        period = next((each for each in periods if each[0] <= event.when <= each[1]), None)
+        if period and not _is_independent_change(event, pause):
+            key = period
+        elif key in periods or pause > QUIET_SECONDS:
+            key = (event.when,)
+        episodes.setdefault(key, []).append(event)
+    return {"episodes": [_describe_episode(episode, reversible) for episode in reversed(episodes.values())]}
 
 
-def _awaits_fencing(episode: Sequence[Event]) -> bool:
-    """Return whether an episode has left a node unclean."""
-    states = {event.subject: event["state"] for event in episode if event.id is EventId.NODE_CHANGED}
-    return "UNCLEAN" in states.values()
+def _list_triggers(events: Sequence[Event]) -> Iterator[Trigger]:
+    down: set[str] = set()
+    for event in events:
+        evidence = Evidence("", "", 0, event.text, event.when)
+        if event.kind != "node":
+            if _is_trouble(event):
+                yield Trigger(event.when, _KINDS.get(event.id, Kind.FAILED), event["node"], evidence)
+        elif event.bad:
+            kind = Kind.FENCED if event.subject in down else Kind.LOST  # an unclean node becomes offline
+            down.add(event.subject)
+            yield Trigger(event.when, kind, event.subject, evidence, since=event.when)
+        else:
+            down.discard(event.subject)
+
+
+def _estimate_idle_times(events: Sequence[Event]) -> Iterator[float]:
+    """Yield when the DC was presumably idle, which the server cannot observe.
+
+    That is before a quiet period, an independent change of the configuration, or trouble with another node or resource.
+    """
+    involved: set[str] = set()
+    unclean: set[str] = set()
+    last_trouble = -math.inf
+    for index, event in enumerate(events):
+        pause = event.when - events[index - 1].when if index else 0.0
+        is_unrelated = _is_trouble(event) and event.subject not in involved
+        is_unrelated &= event.when - last_trouble > _CONSEQUENCE_SECONDS
+        if pause > QUIET_SECONDS or (not unclean and (is_unrelated or _is_independent_change(event, pause))):
+            earlier = (each.when for each in events[index::-1] if event.when - each.when > _CONSEQUENCE_SECONDS)
+            yield next(earlier, 0.0)
+            involved.clear()
+        if event.kind == "node":
+            (unclean.add if event["state"] == "UNCLEAN" else unclean.discard)(event.subject)
+        if event.kind == "node" and not event.bad:
+            involved.discard(event.subject)
+        elif event.subject and event.id is not EventId.DC_ELECTED:
+            involved.add(event.subject)
+        if _is_trouble(event):
+            last_trouble = event.when
+    yield from (each.when for each in events[-1:])
+
+
+def _is_independent_change(event: Event, pause: float) -> bool:
+    """Return whether an event is a change of the configuration that no recovery has made, as a promotion does."""
+    return event.id is EventId.CONFIGURATION_CHANGED and pause > _CONSEQUENCE_SECONDS
 
 
 def _combine_alike(events: list[Event]) -> list[Event]:
@@ -65,50 +116,9 @@ def _combine_alike(events: list[Event]) -> list[Event]:
     return combined
 
 
-def _begins_episode(event: Event, episode: Sequence[Event]) -> bool:
-    """Return whether an event starts a new group of related events (an episode) in the timeline.
-
-    A new episode starts after a quiet period and at the first failure after routine events. An incident also ends at a
-    change of the configuration, at the failure of another resource and at an unrelated node loss, unless it may have
-    caused them. The timeline shows times relative to the start of the episode, so starting it at the failure shows how
-    long recovery took.
-    """
-    if event.when - episode[-1].when > QUIET_SECONDS:
-        return True
-    is_incident = any(map(_is_trouble, episode))
-    is_later = event.when - episode[-1].when > _CONSEQUENCE_SECONDS
-    if event.id is EventId.CONFIGURATION_CHANGED:  # a recovery changes it too, as when a promotion is recorded
-        return is_incident and is_later
-    if not _is_trouble(event):
-        return False
-    if not is_incident:
-        return True
-    if event.id is EventId.OPERATION_FAILED:
-        return is_later and not _awaits_fencing(episode) and all(each.subject != event.subject for each in episode)
-    if event.kind not in _ABOUT_NODES:
-        return False
-    if any(earlier.kind in _CAUSES and _is_recent_trouble(earlier, event.when) for earlier in episode):
-        return False
-    history = [earlier for earlier in episode if earlier.kind in _ABOUT_NODES and earlier.subject == event.subject]
-    return not history or (history[-1].kind == "node" and not history[-1].bad)
-
-
 def _is_trouble(event: Event) -> bool:
     # A fencing has the fencer's timestamp, so it can precede the moment at which the server sees the node's loss.
     return event.bad or event.id is EventId.FENCING_SUCCEEDED
-
-
-def _is_recent_trouble(event: Event, now: float) -> bool:
-    return _is_trouble(event) and now - event.when <= _CONSEQUENCE_SECONDS
-
-
-def _split_before_symptoms(episode: list[Event], now: float) -> tuple[list[Event], list[Event]]:
-    """Split an episode that ends at `now` into its own events and those that belong to the next episode.
-
-    A node loss can be reported just after its symptoms, such as a missing DC.
-    """
-    first = next((index for index, event in enumerate(episode) if _is_recent_trouble(event, now)), len(episode))
-    return episode[:first], episode[first:]
 
 
 def _describe_episode(events: Sequence[Event], reversible: Collection[str]) -> dict[str, Any]:

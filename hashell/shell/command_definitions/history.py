@@ -116,7 +116,7 @@ def _logs() -> tuple[Command, ...]:
         Command("failover", "history.failover:failover", "show the timeline of a failover",
                 (Argument("NODE|RESOURCE", "members", optional=True),),
                 "failover [NODE|RESOURCE] [--output-as=text|json|xml]\n\nShows the latest node loss, or the latest "
-                "that affected NODE or RESOURCE, from the node's last\nmessage until its resources ran elsewhere. "
+                "that affected NODE or RESOURCE, from the start of the\nincident until the resources ran elsewhere. "
                 "Each bar starts at the previous step of the same node or\nof the membership. Use `limit` to select "
                 "an earlier failover. If the DC held the node's fencing\n(`dropout-tolerance`), the timeline shows for "
                 "how long, and whether the node returned in time.",

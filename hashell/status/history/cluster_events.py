@@ -10,9 +10,8 @@ from hashell.model.events import Event, EventId
 from hashell.model.text.excerpts import summarize
 from hashell.model.values.scalars import integer
 from hashell.status.dc_waits import describe_hold_end
-from hashell.status.history.failover_analysis import find_losses
 from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import is_node_start
+from hashell.status.history.membership_changes import find_rings, find_token_loss, is_node_start, read_ring
 from hashell.status.history.names import Names
 
 #: Seconds within which the reports of several nodes are about the same event.
@@ -36,7 +35,8 @@ _DONE = {
 
 def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
     """Return the significant events in order of time, each once, however many nodes have logged it."""
-    lost = [(node, loss.find_last_seen_time(node)) for loss in find_losses(lines, names) for node in loss.nodes]
+    rings = find_rings(lines, names)
+    lost = [(node, find_token_loss(lines, ring)[0]) for ring in rings for node in names.of_ids(ring.ids)]
     found = [EventId.NODE_LOST.create(f"{node} was lost", when=when, bad=True, node=node) for node, when in lost]
     met: dict[str, float] = {}
     for line in lines:
@@ -44,6 +44,7 @@ def merge_cluster_events(lines: list[LogLine], names: Names) -> list[Event]:
             # An isolated node reports that all the others have left.
             alone = any(node == line.node and met.get(node, 0.0) < when < line.when for node, when in lost)
             missed = any(node == event.subject and abs(line.when - when) <= _SAME for node, when in lost)
+            missed |= any(ring.name == read_ring(line) and event.subject in names.of_ids(ring.ids) for ring in rings)
             if event.id is EventId.QUORUM_LOST and alone:
                 text = f"{line.node} is isolated and has no quorum"
                 found.append(EventId.NODE_ISOLATED.create(text, when=line.when, node=line.node))

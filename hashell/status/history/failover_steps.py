@@ -1,25 +1,90 @@
-"""Converts the log lines of a failover into the steps of its timeline."""
+"""Converts the log lines after a node loss into steps, such as a fencing hold or a resource's start. Does no I/O."""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator, Sequence
+from enum import StrEnum
 
-from hashell.lightclass import replace
+from hashell.lightclass import dataclass, replace
 from hashell.model.events import EventId
-from hashell.status.history.failover_model import FENCING_STAGES, NAME_SEPARATOR, RING, UP_STAGES, Stage, Step
+from hashell.status.dc_waits import describe_hold_end
 from hashell.status.history.log_parser import LogLine
 from hashell.status.history.membership_changes import (
-    CLOCK_TOLERANCE,
-    LONGEST_FAILOVER,
     NOTIFY_SECONDS,
+    Ring,
+    find_token_loss,
     is_node_start,
     name_requester,
     read_joined,
     read_ring,
+    slice_lines,
 )
 from hashell.status.history.names import Names
+
+RING = "ring"  # the actor shown for cluster-wide steps
+NAME_SEPARATOR = ", "  #: between the names of several nodes
+
+
+class Stage(StrEnum):
+    """The stages of a failover, as `history failover` names them."""
+
+    LAST = "last-token"
+    FOUND_OFF = "found-off"
+    MISSED = "missed"
+    FORMED = "new-ring"
+    SILENT = "silent"
+    TOLD = "told"
+    NO_QUORUM = "quorum-lost"
+    DC = "elected"
+    ORDERED = "standing-orders"
+    DECIDED = "decided"
+    STARTED = "started"
+    PROMOTED = "promoted"
+    STOPPED = "stopped"
+    FAILED = "failed"
+    HELD = "fencing-held"
+    HOLD_ENDED = "hold-ended"
+    CONDEMNED = "fencing-asked"
+    DELAY_ENDED = "delay-ended"
+    FENCED = "fenced"
+    NOT_FENCED = "fencing-failed"
+    SPARED = "fencing-dropped"
+    CONFIRMED = "confirmed-off"
+    BACK = "back"
+    RESUMED = "resumed"
+
+
+UP_STAGES = (Stage.STARTED, Stage.PROMOTED)
+FENCING_STAGES = frozenset({Stage.CONDEMNED, Stage.FENCED, Stage.CONFIRMED, Stage.NOT_FENCED})
+SERVING_STAGES = (*UP_STAGES, Stage.RESUMED)
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One event in a failover timeline.
+
+    `after` is the seconds since the start of the timeline. `about` names the affected resources or nodes.
+    """
+
+    after: float
+    who: str
+    event: Stage
+    about: str = ""
+    is_outdated: bool = False  #: a fencing whose target booted and was lost again after the request
+    reason: str = ""  #: why a fencing hold ended, normally a `HoldEnd`
+    requester: str = ""  #: the program that requested a fencing, unless it was the DC
+
+
+@dataclass(frozen=True, slots=True)
+class Hold:
+    """A period in which the DC held back the fencing of a lost node. Times are counted like those of steps."""
+
+    node: str
+    began: float
+    ended: float | None = None  #: None if the logs show no end
+    reason: str = ""
+
 
 #: The stage that an event marks, and the field that names its subject.
 _RING_STAGES = {
@@ -49,8 +114,8 @@ _OPERATION_STAGES = {
     ("start", "failed"): Stage.FAILED,
     ("promote", "failed"): Stage.FAILED,
 }
-#: The DC's decisions about a lost node.
-_DC_STAGES = (Stage.HELD, Stage.HOLD_ENDED, Stage.CONDEMNED)
+#: These can precede the membership that excludes a node.
+_EARLY = (EventId.FOUND_OFF, EventId.FENCING_REQUESTED, EventId.FENCING_SUCCEEDED)
 #: All nodes log these, and the first one counts.
 _ONCE = (
     Stage.SILENT, Stage.TOLD, Stage.BACK, Stage.NO_QUORUM, Stage.FENCED, Stage.NOT_FENCED, Stage.CONFIRMED,
@@ -58,45 +123,85 @@ _ONCE = (
 )  # fmt: skip
 
 
-class NodeLoss(NamedTuple):
-    """One loss of one node during an outage. Times are epoch seconds, or infinity for events that did not occur."""
+def read_steps(lines: list[LogLine], rings: Sequence[Ring], names: Names, begin: float, end: float) -> list[Step]:
+    """Return the steps of the node losses `rings`, with times counted from `begin`.
 
-    node: str
-    last_seen: float
-    lost: float
-    recovery_end: float
-    lost_again: float
+    After `end`, only the return of a lost node is a step. A lost node's own log counts again once it has returned.
+    """
+    lost = {node for ring in rings for node in names.of_ids(ring.ids)}
+    before = (line for line in slice_lines(lines, begin, rings[0].when) if line.when < rings[0].when)
+    heard = [line for line in before if (event := line.match(*_EARLY)) and event["node"] in lost]
+    steps: list[Step] = []
+    restarts: list[tuple[str, float, bool | None]] = []
+    gone: set[str] = set()
+    away: set[str] = set()
+    for ring, until in zip(rings, [*(ring.when for ring in rings[1:]), math.inf]):
+        nodes, (last, missed) = names.of_ids(ring.ids), find_token_loss(lines, ring)
+        signs = [(last, Stage.LAST), (missed, Stage.MISSED)] if missed else []
+        about = NAME_SEPARATOR.join(nodes)
+        steps += [Step(when - begin, RING, stage, about) for when, stage in (*signs, (ring.when, Stage.FORMED))]
+        stayed = {name for part in rings if part is ring or part.before == ring.before != "" for name in part.formed}
+        gone.update(nodes)
+        away.update(nodes)
+        away -= stayed
+        for line in slice_lines(lines, ring.when, until):
+            is_own_view = line.node in gone - stayed and line.match(*_RING_STAGES, EventId.QUORUM_LOST)
+            if line.when < until and line.node not in away and not is_own_view:
+                away.difference_update(names.of_ids(read_joined(line)))
+                if line.when <= end or read_joined(line):
+                    heard.append(line)
+        steps += _convert_lines(heard, begin, gone, names)
+        heard = []
+        restarts += [_find_restart(slice_lines(lines, last, math.inf), ring, node, names, begin) for node in nodes]
+    return _mark_outdated_fencing(sorted(steps, key=lambda step: step.after), restarts)
 
 
-class Rejoin(NamedTuple):
-    """The return of a lost node to the membership."""
-
-    when: float  #: epoch seconds, or infinity if the node did not return
-    ahead: float  #: seconds by which the node's clock is ahead
-    has_restarted: bool | None  #: None if the node's own log does not show the return
-
-
-def find_rejoin(lines: list[LogLine], moments: list[tuple[float, LogLine]], loss: NodeLoss, names: Names) -> Rejoin:
-    """Return when a lost node rejoined, and whether it had restarted since its loss."""
-    joins = ((when, line) for when, line in moments if when >= loss.lost)
-    back = ((when, read_ring(line)) for when, line in joins if loss.node in names.of_ids(read_joined(line)))
-    since, ring = next(back, (math.inf, ""))
-    own = [line for line in lines if line.node == loss.node]
-    formed = next((line.when for line in own if ring and read_ring(line) == ring), None)
-    if formed is None:
-        return Rejoin(since, 0.0, None)
-    ahead = formed - since if abs(formed - since) > CLOCK_TOLERANCE else 0.0
-    away = (line for line in own if loss.last_seen + ahead <= line.when <= formed)
-    return Rejoin(since, ahead, any(is_node_start(line, names) for line in away))
+def _find_restart(
+    lines: list[LogLine], ring: Ring, node: str, names: Names, begin: float
+) -> tuple[str, float, bool | None]:
+    """Return a lost node, the time of its return, and whether it had restarted. `lines` begin when it was last seen."""
+    others = (line for line in lines if line.node != node and line.when >= ring.when)
+    back = next((line for line in others if node in names.of_ids(read_joined(line))), None)
+    if back is None:
+        return node, math.inf, None
+    has_restarted = False
+    for line in (line for line in lines if line.node == node):
+        has_restarted |= is_node_start(line, names)
+        if read_ring(line) == read_ring(back):
+            return node, back.when - begin, has_restarted
+    return node, back.when - begin, None
 
 
-def mark_outdated_fencing(steps: list[Step], restarts: Sequence[tuple[str, float, bool | None]]) -> list[Step]:
+def list_holds(steps: Iterable[Step]) -> list[Hold]:
+    """Return the fencing holds in the order in which they began. One that a new DC continued counts once."""
+    holds: list[Hold] = []
+    unfinished: dict[str, int] = {}
+    for step in steps:
+        if step.event is Stage.HELD and step.about not in unfinished:
+            unfinished[step.about] = len(holds)
+            holds.append(Hold(step.about, step.after))
+        elif step.event is Stage.HOLD_ENDED and step.about in unfinished:
+            index = unfinished.pop(step.about)
+            holds[index] = Hold(step.about, holds[index].began, step.after, step.reason)
+    return holds
+
+
+def describe_holds(steps: Iterable[Step], node: str) -> list[str]:
+    """Return a sentence for each completed hold on the fencing of a node, with its length and outcome."""
+    return [
+        f"the fencing of {node} was held for {hold.ended - hold.began:.1f} s, until {describe_hold_end(hold.reason)}"
+        for hold in list_holds(steps)
+        if hold.node == node and hold.ended is not None
+    ]
+
+
+def _mark_outdated_fencing(steps: list[Step], restarts: Sequence[tuple[str, float, bool | None]]) -> list[Step]:
     """Return a timeline in which each fencing is marked if its target booted and was lost again after the request.
 
     Such a fencing does not prove that the node is down, because the device may have acted before the node rejoined. A
     node that rejoined without a restart is still covered: the device cannot have acted yet.
 
-    `restarts` lists each return as (node, time of the step, `Rejoin.has_restarted`).
+    `restarts` lists each return as (node, time of the step, whether it had restarted or None if its log is missing).
     """
     requested: dict[str, float] = {}  # by node, the time of its unanswered request
     lost: dict[str, float] = {}
@@ -126,104 +231,17 @@ def _is_followed_by_recovery(fencing: Step, later: list[Step]) -> bool:
     return False
 
 
-def drop_unrelated_steps(steps: list[Step], names: Names) -> list[Step]:
-    """Return a failover timeline without the resource starts and stops that the failover did not cause.
-
-    A start is removed if it was already in progress. The start of a clone instance is also removed if it does not
-    replace a lost instance. A stop is removed if the timeline has no start of the same resource.
-    """
-    decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + CLOCK_TOLERANCE
-    ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(NAME_SEPARATOR)}
-    lost = {name: s.after for s in reversed(steps) if s.event is Stage.FORMED for name in s.about.split(NAME_SEPARATOR)}
-
-    def is_other(step: Step) -> bool:
-        if step.event is Stage.STARTED and step.about in names.copied and step.after > lost.get(step.who, math.inf):
-            return True
-        there = step.about in names.running.get(step.who, ()) and step.about not in ordered
-        return step.event is Stage.STARTED and there and (step.after < decided or step.about in names.copied)
-
-    steps = [step for step in steps if not is_other(step)]
-    up = {step.about for step in steps if step.event is Stage.STARTED} - names.copied
-    return [step for step in steps if step.event is not Stage.STOPPED or step.about in up]
-
-
-def read_steps_after_rejoin(
-    lines: list[LogLine],
-    moments: list[tuple[float, LogLine]],
-    loss: NodeLoss,
-    begin: float,
-    known: list[Step],
-    names: Names,
-) -> list[Step]:
-    """Return the failover timeline entries that appear only in a lost node's own log, after it rejoined.
-
-    These are the starts, promotions and resumed addresses of resources that recovered only there, the stops that
-    precede a late recovery, and the node's decisions as DC about other lost nodes.
-    """
-    node, _, lost, rest, lost_again = loss
-    until = min(lost_again, lost + LONGEST_FAILOVER)
-    since, ahead, _ = find_rejoin(lines, moments, loss, names)
-    own = [line for line in lines if line.node == node]
-    stages = {step.event for step in known if step.about == node and lost < begin + step.after < lost_again}
-    # A node that returns in time keeps its resources, so their later restarts have another cause.
-    has_stalled = not stages & FENCING_STAGES and (Stage.HELD in stages or since < lost + NOTIFY_SECONDS)
-    if has_stalled:
-        idle = (line.when - ahead for line in own if line.when - ahead > since and line.match(EventId.DC_IDLE))
-        rest = min(rest, next(idle, math.inf))  # it may have become the DC
-    had: dict[str, bool] = {}
-    steps: dict[tuple[Stage, str], Step] = {}
-    elsewhere = {step.about for step in known if step.event in UP_STAGES and lost < begin + step.after < lost_again}
-    elsewhere |= {
-        name
-        for when, line in moments
-        if since <= when < lost_again and line.node != node
-        for name, _ in read_start_or_stop(line)
-    }
-    later: list[Step] = []
-    for line in own:
-        when = line.when - ahead
-        if when < lost and not has_stalled:
-            had.update((name, task == "start") for name, task in read_start_or_stop(line))
-        elif since <= when < until and (resumed := line.field(EventId.LEASE_RESUMED, "resources")):
-            for name in resumed.split():
-                steps.setdefault((Stage.RESUMED, name), Step(when - begin, node, Stage.RESUMED, name))
-        elif since <= when < until and (step := _step(line, when - begin, set(), names)) is not None:
-            is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
-            if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
-                steps.setdefault((step.event, step.about), step)
-            elif when <= rest and (step.event in _DC_STAGES or (has_stalled and step.event is Stage.STOPPED)):
-                later.append(step)
-    return [*steps.values(), *(step for step in later if _extends_timeline(step, known))]
-
-
-def _extends_timeline(step: Step, known: list[Step]) -> bool:
-    """Return whether a rejoined node's stop or fencing decision belongs to an outage and is not yet in its timeline."""
-    same = (each for each in known if (each.who, each.event, each.about) == (step.who, step.event, step.about))
-    if any(abs(each.after - step.after) < NOTIFY_SECONDS for each in same):
-        return False
-    earlier = [each for each in known if each.after <= step.after and step.about in each.about.split(NAME_SEPARATOR)]
-    if step.event is Stage.STOPPED:
-        return not any(each.event in UP_STAGES for each in earlier)  # otherwise it has already failed over
-    return step.about != step.who and any(each.event is Stage.FORMED for each in earlier)
-
-
-def read_start_or_stop(line: LogLine) -> list[tuple[str, str]]:
-    """Return [(resource, action)] if a log line reports the result of a resource start or stop, else []."""
-    result = line.match(EventId.OPERATION_RESULT)
-    return [(result["resource"], result["action"])] if result and result["action"] in ("start", "stop") else []
-
-
-def read_steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], names: Names) -> Iterator[Step]:
+def _convert_lines(lines: list[LogLine], begin: float, lost: set[str], names: Names) -> Iterator[Step]:
     """Yield the failover steps between one membership change and the next."""
     seen: set[tuple[Stage, str]] = set()
     fenced: dict[str, tuple[str, float]] = {}  # by target: the node that first logged its fencing, and when
-    for when, line in moments:
-        step = _step(line, when - begin, lost, names)
+    for line in lines:
+        step = _step(line, line.when - begin, lost, names)
         if step is not None and step.event is Stage.FENCED:
             # A later report in the same log is another fencing. Merged requests are reported together.
-            reporter, reported = fenced.setdefault(step.about, (line.node, when))
-            if line.node == reporter and when > reported + NOTIFY_SECONDS:
-                fenced[step.about] = reporter, when
+            reporter, reported = fenced.setdefault(step.about, (line.node, line.when))
+            if line.node == reporter and line.when > reported + NOTIFY_SECONDS:
+                fenced[step.about] = reporter, line.when
                 seen.discard((Stage.FENCED, step.about))
         if step is None or (step.event in _ONCE and (step.event, step.about) in seen):
             continue

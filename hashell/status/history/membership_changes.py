@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from bisect import bisect_left, bisect_right
 
 from hashell.lightclass import dataclass, field
 from hashell.model.events import EventId
@@ -200,28 +201,27 @@ def _rings(lines: list[LogLine], names: Names) -> list[Ring]:
     return list(found.values())
 
 
-def align_member_logs(lines: list[LogLine], rings: list[Ring]) -> list[tuple[float, LogLine]]:
-    """Return the surviving nodes' log lines from the time of an outage, corrected for clock skew."""
-    ahead: dict[str, float] = {}
-    for ring in rings:
-        for node, when in ring.formed.items():
-            ahead.setdefault(node, when - ring.when if abs(when - ring.when) > CLOCK_TOLERANCE else 0.0)
-    moments = [(line.when - ahead[line.node], line) for line in lines if line.node in ahead]
-    first, last = rings[0].when - FORMING_SECONDS, rings[-1].when + LONGEST_FAILOVER
-    return sorted((moment for moment in moments if first <= moment[0] <= last), key=lambda moment: moment[0])
-
-
-def find_token_loss(moments: list[tuple[float, LogLine]], ring: Ring) -> tuple[float, float]:
+def find_token_loss(lines: list[LogLine], ring: Ring) -> tuple[float, float]:
     """Return the times at which the lost nodes were last seen and at which the Totem token timed out.
 
-    The second time is 0 if no timeout was logged.
+    The second time is 0 if no timeout was logged. `lines` must be in order of time.
     """
-    begin, missed = ring.when, 0.0
-    for when, line in moments:
-        if when > ring.when:
+    formed = ring.when
+    ahead = {node: when - formed if abs(when - formed) > CLOCK_TOLERANCE else 0.0 for node, when in ring.formed.items()}
+    near = slice_lines(lines, min(ring.formed.values()) - 2 * FORMING_SECONDS, max(ring.formed.values()))
+    moments = [(line.when - ahead[line.node], line) for line in near if line.node in ahead]
+    begin, missed = formed, 0.0
+    for when, line in sorted(moments, key=lambda moment: moment[0]):
+        if when > formed:
             break
-        if line.node in ring.formed and (formed := read_ring(line)) and formed != ring.name:
-            begin, missed = ring.when, 0.0  # earlier timeouts belong to that membership change
+        if read_ring(line) not in ("", ring.name):
+            begin, missed = formed, 0.0  # earlier timeouts belong to that membership change
         elif not missed and (lost := line.match(EventId.TOKEN_LOST)):
             begin, missed = when - integer(lost["elapsed_ms"]) / 1000, when
     return begin, missed
+
+
+def slice_lines(lines: list[LogLine], start: float, end: float) -> list[LogLine]:
+    """Return the lines of a period, including both ends. `lines` must be in order of time."""
+    first = bisect_left(lines, start, key=lambda line: line.when)
+    return lines[first : bisect_right(lines, end, key=lambda line: line.when)]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
@@ -14,11 +15,16 @@ from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.model.wait_reasons import HoldEnd
 from hashell.status.history.cluster_events import describe_delay_end, describe_found_off
-from hashell.status.history.failover_analysis import fencing_seconds, find_losses
-from hashell.status.history.failover_model import NAME_SEPARATOR, Loss, Stage
-from hashell.status.history.failover_timeline import describe_holds
+from hashell.status.history.failover_steps import (
+    NAME_SEPARATOR,
+    SERVING_STAGES,
+    Stage,
+    Step,
+    describe_holds,
+    read_steps,
+)
 from hashell.status.history.history_files import read_input
-from hashell.status.history.membership_changes import read_joined
+from hashell.status.history.membership_changes import find_rings, find_token_loss, read_fenced, read_joined
 from hashell.status.history.names import Names
 from hashell.status.simulation.impact import format_name_list
 from hashell.status.simulation.plan import plan_of
@@ -81,16 +87,14 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
         # After a user's request or a known failure, the scheduler may have seen only the effect of the fencing.
         if event.by_cluster and not (is_done and event.reason):
             said.append(f"the scheduler's reason: {reason}")
-        before = (loss for loss in find_losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
-        loss = next((loss for loss in before if event.target in loss.nodes), None)
-        if loss is not None and _had_rejoined(loss, event.target, moment - _LATER, when):
-            loss = None  # an earlier, unrelated loss
-        may_be_lost = loss is not None
-        said += describe_holds(loss, event.target) if loss is not None else []
-        up = loss.taken_over() if loss is not None else []
-        away = {
-            step.about: f"{step.about} on {step.who} after {loss.downtime(step.about):.1f} s" for step in up if loss
-        }
+        names = Names.of(cib)
+        steps = _read_last_loss(lines, names, event.target, moment, when)
+        may_be_lost = bool(steps)
+        said += describe_holds(steps, event.target)
+        away: dict[str, str] = {}
+        for step in steps:
+            if step.event is Stage.PROMOTED or (step.event in SERVING_STAGES and step.about not in names.copied):
+                away.setdefault(step.about, f"{step.about} on {step.who} after {step.after:.1f} s")
         led = (
             "was then scheduled for promotion on {}" if is_done else "needed this fencing in order to be promoted on {}"
         )
@@ -99,7 +103,7 @@ def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> t
     earlier = [line for line in lines if line.when <= moment + _LATER]
     if not event.by_hand:
         said += _describe_power_answers(earlier, event.target, moment - _LATER)
-    seconds = fencing_seconds(earlier, event.target)
+    seconds = _measure_fencing(earlier, event.target)
     if seconds is not None and is_done and not event.by_hand:
         said.append(f"fencing took {seconds:.1f} s")
     return said, may_be_lost
@@ -137,16 +141,36 @@ def describe_recent_stall(cib: _Element, node: str, last: FencingEvent | None, r
     )
 
 
-def _had_rejoined(loss: Loss, node: str, before: float, decided: float) -> bool:
-    """Return whether a lost node rejoined before a fencing event, which must then have had another cause.
+def _read_last_loss(lines: list[LogLine], names: Names, node: str, moment: float, decided: float) -> list[Step]:
+    """Return the steps of the loss for which a node was fenced at `moment`, counted from when it was last seen.
 
-    The scheduler decided on that fencing at the time `decided`. The rejoin must precede the decision by the time that
-    joining takes, unless the node had already been fenced for `loss`. Events from the time `before` onwards are
-    ignored.
+    The scheduler decided on that fencing at the time `decided`. The result is empty if the node had rejoined by then,
+    so that the fencing had another cause. Joining takes some time, unless the node had already been fenced.
     """
-    own = [step for step in loss.steps if node in step.about.split(NAME_SEPARATOR) and loss.when + step.after < before]
-    was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
-    return any(step.event is Stage.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
+    losses = [(find_token_loss(lines, ring)[0], ring) for ring in find_rings(lines, names)]
+    own = [(seen, ring) for seen, ring in losses if node in names.of_ids(ring.ids) and seen <= moment + _LATER]
+    if not own:
+        return []
+    begin, ring = own[-1]
+    idle = (line.when for line in lines if line.when >= max(moment, ring.when) and line.match(EventId.DC_IDLE))
+    steps = read_steps(lines, [ring], names, begin, next(idle, math.inf))
+    about = (step for step in steps if node in step.about.split(NAME_SEPARATOR))
+    earlier = [step for step in about if begin + step.after < moment - _LATER]
+    was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in earlier)
+    returns = (begin + step.after for step in earlier if step.event is Stage.BACK)
+    return [] if any(was_down or when + _JOINING < decided for when in returns) else steps
+
+
+def _measure_fencing(lines: list[LogLine], node: str) -> float | None:
+    """Return the seconds from request to completion of the node's last logged fencing, or None."""
+    asked: float | None = None
+    took: float | None = None
+    for line in lines:
+        if line.field(EventId.FENCING_REQUESTED, "node") == node:
+            asked = line.when
+        elif read_fenced(line) == node and asked is not None:
+            took, asked = line.when - asked, None
+    return took
 
 
 def _describe_requester(event: FencingEvent) -> str:

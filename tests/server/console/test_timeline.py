@@ -49,9 +49,9 @@ def test_a_symptom_that_is_reported_before_the_node_loss_belongs_to_its_episode(
 
 def test_a_node_that_is_fenced_for_a_failed_stop_stays_in_the_episode_of_the_failure():
     assert summarize(
-        EventId.OPERATION_FAILED.create("monitor failed", when=1, bad=True),
-        EventId.OPERATION_FAILED.create("stop failed", when=21, bad=True),
-        EventId.RESOURCE_CHANGED.create("blocked", when=21.5, bad=True),
+        EventId.OPERATION_FAILED.create("monitor failed", when=1, bad=True, resource="db"),
+        EventId.OPERATION_FAILED.create("stop failed", when=21, bad=True, resource="db"),
+        EventId.RESOURCE_CHANGED.create("blocked", when=21.5, bad=True, resource="db"),
         EventId.NODE_CHANGED.create("unclean", when=22, bad=True, node="a"),
     ) == [("monitor failed", 4)]
 

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 
+from hashell.analysis.failover import read_failovers
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, chosen_hosts, map_hosts
 from hashell.client.sources import LiveSource
@@ -36,8 +37,7 @@ from hashell.shell.commands.history_logs import refresh_records, resolve_log_nam
 from hashell.shell.session import Session
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.status.dashboard.board import failure_text
-from hashell.status.history.failover_analysis import find_losses
-from hashell.status.history.failover_model import Stage
+from hashell.status.history.failover_steps import Stage
 from hashell.status.history.live_records import live_records
 from hashell.status.simulation.fault_tolerance import Outcome, Places
 
@@ -311,12 +311,13 @@ class Drill:
         records = live_records(LiveSource(self._hosts[0].settings), session.environ(), survivors)
         records.start = began - _HISTORY_SECONDS
         refresh_records(session, records)
-        loss = next(find_losses(records.lines(), resolve_log_names(session, records)), None)
-        if loss is None or loss.when < began - CLOCK_SKEW or not (steps := loss.taken_over(moved)):
+        loss = next(read_failovers(records, resolve_log_names(session, records)), None)
+        outages = [each for each in loss.taken_over(moved) if each.start >= began - CLOCK_SKEW] if loss else []
+        if loss is None or not outages:
             session.tell(Warned(message=f"not proved: the logs do not show how long the outage of {turn.node} lasted"))
             return
-        seconds = max(loss.downtime(step.about) for step in steps)
-        waits = (step.after for step in loss.steps if step.event in (Stage.FORMED, Stage.SILENT, Stage.FENCED))
+        seconds, lead = max(each.seconds for each in outages), min(each.start for each in outages) - loss.when
+        waits = (step.after - lead for step in loss.steps if step.event in (Stage.FORMED, Stage.SILENT, Stage.FENCED))
         self._check_outage(turn, seconds, max(after for after in (0.0, *waits) if after <= seconds), "fencing")
 
     def _check_outage(self, turn: Turn, seconds: float, waited: float, cause: str) -> None:

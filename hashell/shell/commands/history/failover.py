@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+from hashell.analysis.failover import Failover, read_failovers
+from hashell.analysis.failover_text import render_timeline
 from hashell.client.diagnostics import failed
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.values.dates import format_local_time
 from hashell.shell.commands.history_logs import describe_period, resolve_log_names, session_records
 from hashell.shell.session import Session
-from hashell.status.history.failover_analysis import find_losses
-from hashell.status.history.failover_model import Loss
-from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.history_files import Records, read_input
 from hashell.status.history.membership_changes import NOTIFY_SECONDS, name_requester, read_fenced
 from hashell.status.history.names import Names
@@ -42,7 +41,7 @@ def failover(session: Session, words: list[str]) -> None:
         session.out(f"\n{moved} moved in an earlier failover shortly before: see `history failover {moved}`")
 
 
-def _describe_later_fencing(found: Records, loss: Loss | None) -> str:
+def _describe_later_fencing(found: Records, loss: Failover | None) -> str:
     """Describe the last fencing that a user requested after a failover, or return "".
 
     No timeline covers it if the node was already absent, as when `cluster unblock` ends the outage of a whole cluster.
@@ -57,7 +56,7 @@ def _describe_later_fencing(found: Records, loss: Loss | None) -> str:
     return ""
 
 
-def _names_at(loss: Loss, found: Records, names: Names) -> Names:
+def _names_at(loss: Failover, found: Records, names: Names) -> Names:
     """Return `names` plus the names of the nodes and resources that existed at the time of a node loss.
 
     They are needed to parse the failover's logs, which may mention nodes and resources that have since been deleted.
@@ -66,30 +65,30 @@ def _names_at(loss: Loss, found: Records, names: Names) -> Names:
     return names.merge_earlier(Names.of(read_input(then.path))) if then else names
 
 
-def _find_earlier_failover(loss: Loss, found: Records, names: Names) -> str:
+def _find_earlier_failover(loss: Failover, found: Records, names: Names) -> str:
     """Return a resource that failed over when the same node was lost shortly before `loss`, or "".
 
     A slow fence device can power off a node that has already rejoined. The logs then show two node losses, but the
     resources moved during the first one.
     """
-    for other in find_losses(found.lines(), names):
+    for other in read_failovers(found, names):
         if other.when < loss.when - _RELATED_LOSS_SECONDS:
             break
         if other.when < loss.when and set(other.nodes) & set(loss.nodes) and other.taken_over():
-            as_it_was = find_losses(found.lines(), _names_at(other, found, names))
+            as_it_was = read_failovers(found, _names_at(other, found, names))
             up = next((one.taken_over() for one in as_it_was if one.when == other.when), [])
-            if moved := [step.about for step in up if step.who not in other.nodes]:
+            if moved := [each.resource for each in up if each.node not in other.nodes]:
                 return moved[0]
     return ""
 
 
-def _find_loss(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
+def _find_loss(found: Records, names: Names, name: str) -> tuple[Failover, frozenset[str]]:
     """Search the logs for the latest node loss that affected the named node or resource.
 
     Returns the loss and a set of ids. If `name` is a resource, the set has the ids of its primitives; otherwise it is
     empty. Raises HashellError if there is no such loss.
     """
-    known = find_losses(found.lines(), names)
+    known = read_failovers(found, names)
     resources: frozenset[str] = frozenset()
     if not name:
         loss, missing = next(known, None), "no node was lost"

@@ -16,14 +16,14 @@ import threading
 from collections.abc import Iterator
 from typing import Any, TextIO
 
+from hashell.analysis.failover import find_failovers
+from hashell.analysis.failover_text import render_timeline
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import format_local_time
-from hashell.status.history.failover_analysis import find_losses
-from hashell.status.history.failover_timeline import render_timeline
 from hashell.status.history.history_files import PeInput, Records, read_input
 from hashell.status.history.log_parser import nearest_lines
 from hashell.status.history.transition_log import TransitionLog, is_step
@@ -151,7 +151,7 @@ def _configuration_diff(inputs: list[PeInput], followed: PeInput | None) -> list
 
 def _loss(past: TimelineLoader, moment: TimelineEntry) -> list[str]:
     near = [line for line in past.records.lines() if abs(line.when - moment.when) <= 600]
-    found = (loss for loss in find_losses(near, past.names()) if moment.subject in loss.nodes)
+    found = (loss for loss in find_failovers(near, past.names()) if moment.subject in loss.nodes)
     return next((render_timeline(loss, "text").splitlines() for loss in found), [])
 
 

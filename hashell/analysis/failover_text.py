@@ -6,11 +6,13 @@ import json
 from collections.abc import Collection, Sequence
 from typing import Any
 
+from hashell.analysis.failover import Failover
+from hashell.analysis.incidents import Outage
+from hashell.analysis.timeline import convert_time
 from hashell.grammar.constraint_text.pieces import join_with_and
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.recent_fencing import describe_failure
-from hashell.status.dc_waits import describe_hold_end
-from hashell.status.history.failover_model import NAME_SEPARATOR, RING, Loss, Stage, Step
+from hashell.status.history.failover_steps import NAME_SEPARATOR, RING, Stage, Step, describe_holds, list_holds
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
 # The steps that only a DC takes.
@@ -45,7 +47,7 @@ _TEXTS = {
 }
 
 
-def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
+def render_timeline(loss: Failover, form: str, resources: Collection[str] = ()) -> str:
     """Render a failover timeline. `form` is text, json or xml; `resources` limits the reported downtime to those
     primitives.
     """
@@ -54,8 +56,9 @@ def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> s
     up = loss.taken_over(resources)
     data: dict[str, Any] = {
         "lost": list(loss.nodes),
-        "time": _moment(loss),
-        "seconds": round(max(loss.downtime(step.about) for step in up), 3) if up else None,
+        "time": f"{format_local_time(loss.when)}.{int(loss.when % 1 * 1000):03}",
+        "start": convert_time(loss.clock, loss.when).isoformat(timespec="milliseconds"),
+        "seconds": round(max(each.seconds for each in up), 3) if up else None,
         "confirmed": loss.list_confirmation_methods(),
         "unheard": list(loss.unheard),
         "steps": [
@@ -65,7 +68,7 @@ def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> s
             for step in loss.steps
         ],
     }
-    if holds := loss.list_holds():
+    if holds := list_holds(loss.steps):
         data["holds"] = [
             {"node": hold.node, "began": round(hold.began, 3)}
             | ({} if hold.ended is None else {"ended": round(hold.ended, 3), "reason": hold.reason})
@@ -81,36 +84,30 @@ def render_timeline(loss: Loss, form: str, resources: Collection[str] = ()) -> s
     return json_to_xml("failover", data, names)
 
 
-def describe_holds(loss: Loss, node: str) -> list[str]:
-    """Return a sentence for each completed hold on the fencing of a node, with its length and outcome."""
-    return [
-        f"the fencing of {node} was held for {hold.ended - hold.began:.1f} s, until {describe_hold_end(hold.reason)}"
-        for hold in loss.list_holds()
-        if hold.node == node and hold.ended is not None
-    ]
+def _format_start(loss: Failover) -> str:
+    """Format the start in the cluster's zone, and name that zone if the other `history` commands use another."""
+    start = convert_time(loss.clock, loss.when)
+    zone = "" if start.utcoffset() == start.astimezone().utcoffset() else f" {start.tzname()}"
+    return f"{start:%Y-%m-%d %H:%M:%S}.{int(loss.when % 1 * 1000):03}{zone}"
 
 
-def _moment(loss: Loss) -> str:
-    return f"{format_local_time(loss.when)}.{int(loss.when % 1 * 1000):03}"
-
-
-def _headline(loss: Loss, up: Sequence[Step]) -> str:
+def _headline(loss: Failover, up: Sequence[Outage]) -> str:
     """Return a one-line failover summary: the downtime, the lost nodes, and how their loss was confirmed."""
     lost = f"{join_with_and(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
-    names = list(dict.fromkeys(step.about for step in up))
+    names = [each.resource for each in up]
     if not names and loss.is_tolerated:
         nodes = join_with_and(sorted(loss.nodes))
-        return f"{nodes} lost contact on {_moment(loss)} and rejoined; nothing was stopped or fenced"
+        return f"{nodes} lost contact on {_format_start(loss)} and rejoined; nothing was stopped or fenced"
     sure = _describe_outcome(loss)
     if not names:
         unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
-        return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
+        return f"{lost} on {_format_start(loss)}{sure}; nothing was started elsewhere{unknown}"
     what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} resources were down for up to"
     less = f"; less if it ran on {' or '.join(loss.unheard)} meanwhile, whose log is missing" if loss.unheard else ""
-    return f"{what} {max(map(loss.downtime, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
+    return f"{what} {max(each.seconds for each in up):.2f} s on {_format_start(loss)}: {lost}{sure}{less}"
 
 
-def _describe_outcome(loss: Loss) -> str:
+def _describe_outcome(loss: Failover) -> str:
     """Describe what became of the lost nodes, as a continuation of "node1 was lost"."""
     unfenced = [after for node in loss.nodes if (after := loss.find_unfenced_return(node)) is not None]
     if len(unfenced) == len(loss.nodes):
@@ -130,7 +127,7 @@ def _describe_outcome(loss: Loss) -> str:
     return text
 
 
-def _describe_quorum_loss(loss: Loss) -> str:
+def _describe_quorum_loss(loss: Failover) -> str:
     """Describe a loss of quorum after which no resource was started, or return "" if there was none."""
     gone = loss.find_quorum_loss()
     if gone is None:
@@ -142,9 +139,9 @@ def _describe_quorum_loss(loss: Loss) -> str:
     return f"{text} and returned after {loss.quorum_returned:.2f} s{effect}"
 
 
-def _describe_late_stops(loss: Loss, up: Sequence[Step]) -> str:
+def _describe_late_stops(loss: Failover, up: Sequence[Outage]) -> str:
     """Explain that the downtime includes time before the resources were stopped, or return "" if it does not."""
-    recovered = {step.about for step in up}
+    recovered = {each.resource for each in up}
     stops = [step for step in loss.find_stops_after_dropout() if step.about in recovered]
     if not stops:
         return ""
@@ -155,9 +152,9 @@ def _describe_late_stops(loss: Loss, up: Sequence[Step]) -> str:
     )
 
 
-def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
+def _lines(loss: Failover, resources: Collection[str]) -> list[str]:
     up = loss.taken_over(resources)
-    end = up[-1].after if up else 0.0
+    end = max((each.end - loss.when for each in up if each.end), default=0.0)
     lines = [_headline(loss, up), ""]
     if outdated := sorted({step.about for step in loss.steps if step.is_outdated}):
         lines.insert(1, f"fencing requested before {join_with_and(outdated)} rejoined does not confirm the later loss")
@@ -165,7 +162,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
         lines.insert(1, late)
     if quorum := _describe_quorum_loss(loss):
         lines.insert(1, quorum)
-    lines[1:1] = [text for node in loss.nodes for text in describe_holds(loss, node)]
+    lines[1:1] = [text for node in loss.nodes for text in describe_holds(loss.steps, node)]
     lines[1:1] = [f"{step.requester} requested the fencing of {step.about}" for step in loss.steps if step.requester]
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from hashell.analysis.failover import Failover, find_failovers
+from hashell.analysis.failover_text import render_timeline
 from hashell.model.values.dates import format_local_time
 from hashell.status.history.cluster_events import merge_cluster_events
-from hashell.status.history.failover_analysis import find_losses
-from hashell.status.history.failover_model import Loss, Stage
-from hashell.status.history.failover_timeline import render_timeline
+from hashell.status.history.failover_steps import Stage
 from hashell.status.history.log_parser import Clock, LogLine, read_lines
 from hashell.status.history.names import Names
 from tests.support.hashellcommand import Hashell
@@ -75,13 +75,18 @@ def lines(text: str) -> list[LogLine]:
     return sorted(found, key=lambda line: line.when)
 
 
-def only(found: list[LogLine]) -> Loss:
-    (loss,) = find_losses(found, NAMES)
+def only(found: list[LogLine]) -> Failover:
+    (loss,) = find_failovers(found, NAMES)
     return loss
 
 
+def downtime(loss: Failover, resource: str) -> float:
+    (outage,) = (each for each in loss.incident.outages if each.resource == resource)
+    return outage.seconds
+
+
 def test_timeline_matches_the_example_in_the_manual() -> None:
-    page = (Path(__file__).parents[3] / "docs/operate/fast-failover.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/operate/fast-failover.md").read_text()
     held = OURS.replace(
         "2026-12-23 17:45:15,851 node1 crmd[5] NOTICE: requesting fencing (reboot) of node2",
         "2026-12-23 17:45:15,850 node1 crmd[5] NOTICE: holding | event=fencing.held node=node2 remaining_ms=5281\n"
@@ -117,11 +122,11 @@ def test_corosync_and_pacemaker_are_understood() -> None:
 def test_clock_skew_is_corrected_using_the_new_membership() -> None:
     wrong = [replace(line, when=line.when + 7.5 * (line.node == "node3")) for line in lines(OURS)]
     loss = only(sorted(wrong, key=lambda line: line.when))
-    assert [(step.event, round(step.after, 2)) for step in loss.taken_over()] == [(Stage.STARTED, 0.48)]
+    assert round(downtime(loss, "web-ip"), 2) == 0.48
 
 
 def test_node_that_leaves_cleanly_is_not_lost() -> None:
-    assert not list(find_losses([line for line in lines(OURS) if "leave message" not in line.text], NAMES))
+    assert not list(find_failovers([line for line in lines(OURS) if "leave message" not in line.text], NAMES))
 
 
 def test_isolated_node_does_not_count_the_others_as_lost() -> None:
@@ -131,7 +136,7 @@ def test_isolated_node_does_not_count_the_others_as_lost() -> None:
 """
     assert only(lines(OURS + cut)).nodes == ("node2",)
     later = cut.replace("17:45", "17:55").replace("1 3", "1")
-    assert [loss.nodes for loss in find_losses(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
+    assert [loss.nodes for loss in find_failovers(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
 
 
 def test_headline_notes_a_missing_log_after_a_brief_isolation() -> None:
@@ -183,7 +188,7 @@ def test_failed_fencing_and_manual_confirmation_are_shown() -> None:
 
 
 def test_unknown_node_is_shown_by_its_id() -> None:
-    (loss,) = find_losses(lines(OURS), Names())
+    (loss,) = find_failovers(lines(OURS), Names())
     assert loss.nodes == ("node 2",)
 
 
@@ -194,10 +199,12 @@ def test_loss_without_a_recovered_resource_has_no_downtime() -> None:
 
 
 def test_a_service_that_was_started_again_counts_once() -> None:
-    loss = only(lines(OURS))
-    up = loss.taken_over()[-1]
-    text = render_timeline(replace(loss, steps=(*loss.steps, replace(up, after=8.74))), "text")
-    assert text.startswith(f"{up.about} was down for 8.74 s on")
+    again = _later(
+        "node3",
+        ("45:20,000", "result of web-ip_stop_0 on node3: rc=0 status=0"),
+        ("45:22,000", "result of web-ip_start_0 on node3: rc=0 status=0"),
+    )
+    assert render_timeline(only(lines(OURS + again)), "text").startswith("web-ip was down for 2.48 s on")
 
 
 def test_headline_names_nodes_whose_logs_are_missing() -> None:
@@ -210,7 +217,7 @@ def test_the_loss_of_a_voter_is_no_part_of_a_later_outage() -> None:
     said = "2026-12-23 17:43:00,500 node1 membership[9] NOTICE: {}\n".format
     before = said("A new membership (1.b0) was formed. Members left: 4")
     before += said("Failed to receive the leave message. failed: 4")
-    found = find_losses(lines(before + OURS.partition("\n")[2]), replace(NAMES, voters={"4": "small"}))
+    found = find_failovers(lines(before + OURS.partition("\n")[2]), replace(NAMES, voters={"4": "small"}))
     assert [loss.nodes for loss in found] == [("node2",), ("small",)]
 
 
@@ -244,7 +251,7 @@ def test_a_loss_is_over_when_the_node_has_been_back_for_a_while() -> None:
     decided = ("45:01", "node1", "transition 7 with 3 actions")
     back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
     twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, *_lost("46:10", "node1", "1.c", "2"))
-    assert len(list(find_losses(twice, NAMES))) == 2
+    assert len(list(find_failovers(twice, NAMES))) == 2
 
 
 def test_loss_is_over_when_the_returned_node_is_an_idle_dc() -> None:
@@ -252,7 +259,7 @@ def test_loss_is_over_when_the_returned_node_is_an_idle_dc() -> None:
     back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
     rest = ("45:13", "node2", "S_TRANSITION_ENGINE -> S_IDLE")
     twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, rest, *_lost("45:21", "node1", "1.c", "2"))
-    assert len(list(find_losses(twice, NAMES))) == 2
+    assert len(list(find_failovers(twice, NAMES))) == 2
 
 
 def test_without_the_voters_log_the_node_that_lost_more_peers_is_isolated() -> None:
@@ -274,13 +281,13 @@ def _split(*parts: str, winner: str = "") -> list[tuple[str, str, str]]:
 def _lost_in(found: list[LogLine], count: int) -> list[str]:
     """Return the digits of the lost nodes for each loss."""
     names = Names({str(number): f"node{number}" for number in range(1, count + 1)})
-    return ["".join(sorted(node[-1] for node in loss.nodes)) for loss in find_losses(found, names)]
+    return ["".join(sorted(node[-1] for node in loss.nodes)) for loss in find_failovers(found, names)]
 
 
 def test_all_nodes_are_lost_when_no_partition_had_quorum() -> None:
     """The network switch was off briefly."""
     loss = only(_said(*_split("1", "2", "3")))
-    assert len(loss.nodes) == 3 and len({loss.find_last_seen_time(node) for node in loss.nodes}) == 1
+    assert len(loss.nodes) == 3 and len({step.after for step in loss.steps if step.event is Stage.LAST}) == 1
     assert _lost_in(_said(*_split("12", "34", "5")), 5) == ["12345"]
     assert _lost_in([line for line in _said(*_split("1", "2", "3")) if line.node != "node3"], 3) == ["123"]
     fenced = ("48:00", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
@@ -336,7 +343,7 @@ def test_takeover_is_found_when_all_nodes_were_lost() -> None:
         stop = ("45:03", first, f"result of a_stop_0 on {first}: rc=0 status=0")
         start = ("45:04", second, f"result of a_start_0 on {second}: rc=0 status=0")
         loss = only(_said(*whole, *_split("1", "2", "3"), stop, start))
-        assert [(step.who, step.about) for step in loss.taken_over()] == [(second, "a")]
+        assert [(each.node, each.resource) for each in loss.taken_over()] == [(second, "a")]
 
 
 def test_partition_that_kept_quorum_is_not_lost() -> None:
@@ -348,20 +355,20 @@ def test_loss_seen_only_by_the_voter_counts_when_a_node_joins_at_that_time() -> 
     fenced = ("45:07", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
     started = ("45:08", "node2", "result of web-ip_start_0 on node2: rc=0 status=0")
     names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
-    (loss,) = find_losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, fenced, started), names)
-    assert loss.nodes == ("node1",) and round(loss.downtime("web-ip")) == 8
+    (loss,) = find_failovers(_said(*_lost("45:00", "node3", "2.a", "1"), came, fenced, started), names)
+    assert loss.nodes == ("node1",) and round(downtime(loss, "web-ip")) == 8
 
 
 @pytest.mark.parametrize(("ids", "told"), [("1", [("node1",)]), ("1 2", [])])
 def test_voters_log_alone_shows_a_loss_unless_the_voter_was_isolated(ids: str, told: list[object]) -> None:
     names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
-    assert [loss.nodes for loss in find_losses(_said(*_lost("45:00", "node3", "2.a", ids)), names)] == told
+    assert [loss.nodes for loss in find_failovers(_said(*_lost("45:00", "node3", "2.a", ids)), names)] == told
 
 
 def test_resumed_node_does_not_count_the_others_as_lost() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")
-    assert not list(find_losses(lines(formed + said("Failed to receive the leave message. failed: 1 3")), Names()))
+    assert not list(find_failovers(lines(formed + said("Failed to receive the leave message. failed: 1 3")), Names()))
 
 
 SECOND = """\
@@ -387,8 +394,8 @@ def test_a_second_loss_before_the_first_is_over_is_the_same_outage(when: str, aw
     first = [line for line in lines(OURS) if line.when < lines(SECOND.format(when))[0].when]
     loss = only([*first, *lines(SECOND.format(when))])
     assert loss.nodes == ("node2", "node3")
-    assert loss.downtime("web-ip") == pytest.approx(away, abs=0.002)
-    assert [step.who for step in loss.taken_over()] == ["node1"]
+    assert downtime(loss, "web-ip") == pytest.approx(away, abs=0.002)
+    assert [each.node for each in loss.taken_over()] == ["node1"]
     text = render_timeline(loss, "text")
     assert f"{away:.2f} s on 2026-12-23 17:45:15.131: node2 and node3 were lost" in text.splitlines()[0]
     assert "new membership without node3" in text and "later" not in text
@@ -398,14 +405,14 @@ def test_downtime_of_each_resource_starts_at_the_loss_of_its_own_node() -> None:
     second = lines(SECOND.format("19,5"))
     told = [*(line for line in lines(OURS) if line.when < second[0].when), *second]
     told = [replace(line, text=line.text.replace("web-ip", "db")) if line in second else line for line in told]
-    (loss,) = find_losses(told, replace(NAMES, running={"node2": ("web-ip",), "node3": ("db",)}))
-    assert (loss.downtime("web-ip"), loss.downtime("db")) == pytest.approx((0.481, 12.915), abs=0.002)
+    (loss,) = find_failovers(told, replace(NAMES, running={"node2": ("web-ip",), "node3": ("db",)}))
+    assert (downtime(loss, "web-ip"), downtime(loss, "db")) == pytest.approx((0.481, 12.915), abs=0.002)
 
 
 def test_a_start_that_was_under_way_at_the_loss_is_no_takeover() -> None:
     slow = "2026-12-23 17:45:15,849 node1 crmd[5] NOTICE: result of slow_start_0 on node1: rc=0 status=0\n"
-    (loss,) = find_losses(lines(OURS + slow), replace(NAMES, running={"node1": ("slow",), "node3": ("web-ip",)}))
-    assert [step.about for step in loss.taken_over()] == ["web-ip"]
+    (loss,) = find_failovers(lines(OURS + slow), replace(NAMES, running={"node1": ("slow",), "node3": ("web-ip",)}))
+    assert [each.resource for each in loss.taken_over()] == ["web-ip"]
 
 
 def _later(node: str, *said: tuple[str, str]) -> str:
@@ -429,8 +436,8 @@ def test_resource_stopped_for_lack_of_quorum_is_down_until_the_manual_confirmati
     other = _later("node3", ("45:31,000", "result of db_stop_0 on node3: rc=0 status=0"))
     other += _later("node3", ("45:53,150", "result of db_start_0 on node3: rc=0 status=0"))
     loss = only(lines(unfenced + voter + other))
-    assert loss.downtime("db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
-    assert loss.downtime("web-ip") == pytest.approx(23.481, abs=0.002) and loss.find_quorum_loss() is None
+    assert downtime(loss, "db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
+    assert downtime(loss, "web-ip") == pytest.approx(23.481, abs=0.002) and loss.find_quorum_loss() is None
 
 
 def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
@@ -442,7 +449,7 @@ def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
         ("46:45,000", "result of web-ip_start_0 on node3: rc=0 status=0"),
     )
     without_rest = "".join(f"{line}\n" for line in OURS.splitlines()[:14])
-    assert only(lines(without_rest + standby)).downtime("web-ip") == pytest.approx(0.481, abs=0.002)
+    assert downtime(only(lines(without_rest + standby)), "web-ip") == pytest.approx(0.481, abs=0.002)
 
 
 def test_timeline_uses_the_plural_for_several_nodes() -> None:
@@ -459,15 +466,15 @@ def test_without_the_log_of_the_dc_a_loss_is_over_when_the_node_is_back() -> Non
 2026-12-23 17:46:20,000 node3 membership[9] NOTICE: Failed to receive the leave message. failed: 1
 2026-12-23 17:46:21,000 node3 crmd[5] NOTICE: result of web-ip_start_0 on node3: rc=0 status=0
 """
-    second, first = find_losses([line for line in lines(OURS + later) if line.node == "node3"], NAMES)
-    assert (first.nodes, round(first.downtime("web-ip"), 2)) == (("node2",), 0.48)
-    assert (second.nodes, second.downtime("web-ip")) == (("node1",), 1.0)
+    second, first = find_failovers([line for line in lines(OURS + later) if line.node == "node3"], NAMES)
+    assert (first.nodes, round(downtime(first, "web-ip"), 2)) == (("node2",), 0.48)
+    assert (second.nodes, downtime(second, "web-ip")) == (("node1",), 1.0)
 
 
 def test_losses_a_minute_apart_are_separate() -> None:
     again = [replace(line, when=line.when + 60) for line in lines(OURS)]
     again = [replace(line, text=line.text.replace("1.cb", "1.eb")) for line in again]
-    assert len(list(find_losses([*lines(OURS), *again], NAMES))) == 2
+    assert len(list(find_failovers([*lines(OURS), *again], NAMES))) == 2
 
 
 def test_resource_that_waited_for_its_node_to_return_has_downtime() -> None:
@@ -480,17 +487,17 @@ def test_resource_that_waited_for_its_node_to_return_has_downtime() -> None:
 2026-12-23 17:45:40,300 node2 crmd[5] NOTICE: result of web-ip_start_0 on node2: rc=0 status=0
 """
     loss = only(lines(OURS + own))
-    assert [(step.about, step.who) for step in loss.taken_over()] == [("web-ip", "node3"), ("db", "node2")]
-    assert loss.downtime("db") == pytest.approx(17.5, abs=0.01)
+    assert [(each.resource, each.node) for each in loss.taken_over()] == [("web-ip", "node3"), ("db", "node2")]
+    assert downtime(loss, "db") == pytest.approx(17.5, abs=0.01)
     copied = replace(NAMES, copied=frozenset({"db"}))
-    assert [step.about for step in next(find_losses(lines(OURS + own), copied)).taken_over()] == ["web-ip"]
+    assert [each.resource for each in next(find_failovers(lines(OURS + own), copied)).taken_over()] == ["web-ip"]
 
 
 def test_an_outage_lasts_until_the_node_could_be_fenced() -> None:
     idle = "2026-12-23 17:45:15,900 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS\n"
     early, late = "17:45:15,612 node3 crmd", "17:45:26,900 node3 crmd"
     loss = only(lines(OURS.replace(early, late) + idle))
-    assert [(step.about, round(step.after, 1)) for step in loss.taken_over()] == [("web-ip", 11.8)]
+    assert [(each.resource, round(each.seconds, 1)) for each in loss.taken_over()] == [("web-ip", 11.8)]
 
 
 def test_resource_started_by_a_returned_node_counts_despite_an_earlier_loss() -> None:
@@ -508,7 +515,7 @@ def test_resource_started_by_a_returned_node_counts_despite_an_earlier_loss() ->
 2026-12-23 17:45:43,000 node2 crmd[5] NOTICE: result of web-ip_start_0 on node2: rc=0 status=0
 2026-12-23 17:45:44,000 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS
 """
-    assert [(step.who, step.about) for step in only(lines(both)).taken_over()] == [("node2", "web-ip")]
+    assert [(each.node, each.resource) for each in only(lines(both)).taken_over()] == [("node2", "web-ip")]
 
 
 #: node2 is cut off, comes back unfenced, and takes over from node3.
@@ -531,7 +538,7 @@ BACK_IN_TIME = "".join(OURS.splitlines(keepends=True)[:14]) + "".join(
 
 
 def test_returned_node_takes_over_from_the_next_lost_node() -> None:
-    (loss,) = find_losses(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
+    (loss,) = find_failovers(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
     told = render_timeline(loss, "text")
     assert told.startswith("web-ip was down for 1.48 s") and "node2 rejoined, fencing cancelled" in told
 
@@ -562,15 +569,15 @@ def test_recovery_is_reported_if_the_node_rejoins_before_the_dc_reacts(target: s
     else:
         events += [("12,000", "node1", formed("1.b", "joined: 2")), ("12,002", "node2", formed("1.b", "joined: 1"))]
     loss = only(lines("".join(f"2026-12-23 17:45:{at} {node} daemon[5] NOTICE: {text}\n" for at, node, text in events)))
-    assert [(step.who, step.about) for step in loss.taken_over()] == [(target, "web-ip")]
-    assert loss.downtime("web-ip") == pytest.approx(4, abs=0.01)
+    assert [(each.node, each.resource) for each in loss.taken_over()] == [(target, "web-ip")]
+    assert downtime(loss, "web-ip") == pytest.approx(4, abs=0.01)
 
 
 FENCED = "reboot of node2 by node1 for crmd.5@node1 succeeded"
 REQUESTED = "requesting fencing (reboot) of node2"
 
 
-def lose_twice(*later: tuple[str, str, str]) -> Loss:
+def lose_twice(*later: tuple[str, str, str]) -> Failover:
     """Return an outage in which node2 rejoins, runs web for 3 s and is then rebooted by a slow fence device."""
     events = [
         ("10,000", "13", "A new membership (1.a) was formed. Members left: 2"),
@@ -609,8 +616,8 @@ def test_downtime_excludes_the_time_between_two_losses_of_a_node(target: str) ->
         ("29,000", "13", "A new membership (1.d) was formed. Members joined: 2"),
         ("30,000", target, f"result of web_start_0 on node{target}: rc=0 status=0"),
     )
-    assert loss.downtime("web") == pytest.approx(5 + 12)
-    assert [step.who for step in loss.taken_over()] == [f"node{target}"]
+    assert downtime(loss, "web") == pytest.approx(5 + 12)
+    assert [each.node for each in loss.taken_over()] == [f"node{target}"]
 
 
 def make_log(*entries: tuple[float, str, str]) -> list[LogLine]:
@@ -660,7 +667,7 @@ def test_stall_shows_the_downtime_of_moved_and_resumed_addresses() -> None:
     moved = (make_result(0.6, "node2", "web-ip", "start"), make_result(2.2, "node1", "web-ip", "stop"))
     resumed = (2.3, "node1", 'lease.resumed node=node1 resources="db-ip db-ip6"')
     loss = only(make_log(*EXCLUDED, *RETURNED, *moved, resumed, (3, "node3", "dc.idle")))
-    downtimes = {step.about: round(loss.downtime(step.about), 2) for step in loss.taken_over()}
+    downtimes = {each.resource: round(downtime(loss, each.resource), 2) for each in loss.taken_over()}
     assert downtimes == {"web-ip": 0.6, "db-ip": 2.3, "db-ip6": 2.3}
     assert "2.30 s" in render_timeline(loss, "text").splitlines()[0]
 
@@ -856,8 +863,8 @@ def test_paused_node_that_first_forms_its_own_membership_has_not_lost_the_others
 
 def test_start_on_a_remote_node_is_not_attributed_to_the_node_that_logged_it() -> None:
     loss = only(lines(OURS.replace("web-ip_start_0 on node3", "web-ip_start_0 on remote1")))
-    assert [step.who for step in loss.taken_over()] == ["remote1"]
-    assert loss.downtime("web-ip") == only(lines(OURS)).downtime("web-ip")
+    assert [each.node for each in loss.taken_over()] == ["remote1"]
+    assert downtime(loss, "web-ip") == downtime(only(lines(OURS)), "web-ip")
 
 
 def test_fencing_names_a_requester_other_than_the_dc() -> None:
@@ -877,8 +884,8 @@ def test_later_failures_of_a_resource_do_not_count_as_downtime() -> None:
         text += log(f"{minute}:00", "flap_monitor_5000", 7) + log(f"{minute}:01", "flap_start_0")
     text += log("45:27", "db_monitor_3000", 1) + log("45:28", "db_promote_0")
     text += log("48:20", "db_monitor_2000", 9) + log("48:30", "db_promote_0")
-    (loss,) = find_losses(lines(text), replace(NAMES, copied=frozenset({"db"})))
-    assert {step.about: round(loss.downtime(step.about)) for step in loss.taken_over()} == {"web-ip": 0, "db": 13}
+    (loss,) = find_failovers(lines(text), replace(NAMES, copied=frozenset({"db"})))
+    assert {each.resource: round(each.seconds) for each in loss.taken_over()} == {"web-ip": 0, "db": 13}
 
 
 @pytest.mark.parametrize("earlier", [OURS, ""], ids=["after-a-failover", "no-failover"])

@@ -574,7 +574,8 @@ def _sum_outage(
     """Follow a resource that went down at `start` through further failures and losses, to the next start."""
     operations = sorted((each for each in operations if each.when >= start), key=lambda e: (e.when, e.evidence.line))
     home, since, seconds = "", start, 0.0
-    for each in sorted((*operations, *losses), key=lambda one: one.since if isinstance(one, Trigger) else one.when):
+    changes: list[Operation | Trigger] = [*operations, *losses]
+    for each in sorted(changes, key=lambda one: one.since if isinstance(one, Trigger) else one.when):
         if isinstance(each, Trigger):
             if each.node == home:
                 home, since = "", each.since

@@ -28,9 +28,12 @@ async def pause(monkeypatch: pytest.MonkeyPatch) -> Pause:
 
 @pytest.mark.parametrize("seconds", [20.0, None])
 async def test_work_may_finish_after_a_pause_beyond_the_timeout(pause: Pause, seconds: float | None) -> None:
+    loop = asyncio.get_running_loop()
+    began = loop.time()
     async with running_timeout(seconds):
         pause(29)
         await asyncio.sleep(0.05)
+    assert loop.time() - began > 29
 
 
 @pytest.mark.parametrize(("seconds", "paused"), [(0, 0), (0.05, 0), (0.05, 29), (20, 81)])

@@ -18,6 +18,7 @@ from hashell.ra.environment import tools_socket
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd import tool_activation
 from tests.agenttools.test_tools import Tools
+from tests.support.patience import until
 
 
 @pytest.fixture
@@ -53,9 +54,10 @@ async def test_killing_the_caller_ends_the_tool(settings: NodeSettings, serving:
         str(TOOLS / "attrd_updater"), "-n", "a", "-U", "5", env=_environment(settings)
     )
     await silent.wait()
+    assert not gone.is_set()
     process.kill()
     await process.wait()
-    await gone.wait()
+    await until(gone.is_set, "the end of the tool's connection")
     reader.close()
 
 

@@ -175,12 +175,13 @@ def test_arbitrary_text_never_crashes_check_format_or_load(text: str) -> None:
         f"bundle b {text}",
         f"node {text}",
     ):
-        check_text(line, "file", parser=PARSER)
-        format_text(line, PARSER)
+        assert all(each.code and each.text() for each in check_text(line, "file", parser=PARSER))
+        formatted = format_text(line, PARSER)
+        assert len(PARSER.parse_text(formatted, "file").statements) == len(PARSER.parse_text(line, "file").statements)
         try:
             load(configuration(), line)
-        except HashellError:
-            continue
+        except HashellError as error:
+            assert error.diagnostics
 
 
 @LANGUAGE

@@ -52,5 +52,6 @@ async def test_unit_counts_as_stopped_only_if_systemctl_confirms_it(
     assert expected == DONE or "D-Bus library" in result.reason
 
 
-async def test_reload_after_a_containers_start_does_not_fail_it() -> None:
+async def test_reload_after_a_containers_start_does_not_fail_it(caplog: pytest.LogCaptureFixture) -> None:
     await reload_drop_ins(SystemBus())
+    assert any(record.levelname == "WARNING" and "daemon-reload" in record.message for record in caplog.records)

@@ -89,7 +89,8 @@ def test_scripts_are_well_formed(shell: str) -> None:
     program = shutil.which(shell)
     if program is None:
         pytest.skip(f"{shell} is not installed")
-    subprocess.run([program, "-n", str(REPO / "completions" / FILES[shell])], check=True)
+    result = subprocess.run([program, "-n", str(REPO / "completions" / FILES[shell])], capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
 
 
 def _program(folder: Path) -> None:

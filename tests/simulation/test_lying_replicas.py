@@ -140,6 +140,7 @@ def test_a_switchover_loses_nothing_if_the_attribute_manager_fails_during_the_co
     run = start()
     begin_switchover_after_a_cut(run)
     run.perform(f"fault {fault} node=n1 daemon=attrd wait=40")
+    assert not run.cluster.nodes[2].machine.replica.primary
 
 
 def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribute_manager(start):
@@ -147,6 +148,7 @@ def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribu
     run.cluster.slow = 0.0
     run.perform("fault broken_replication node=n1 wait=1", "fault killed_daemon node=n2 daemon=attrd wait=0.3")
     run.perform("operation standby subject=n1 wait=40")
+    assert not run.cluster.nodes[2].machine.replica.primary
 
 
 def test_a_switchover_loses_nothing_just_after_a_promotion(start):
@@ -171,6 +173,7 @@ def test_a_standby_that_misses_writes_during_a_slow_action_is_not_promoted(start
         node.machine.takes["a", "stop"] = 19.0
     run.perform("operation apply subject=a wait=0")
     crash_after(run, FAULTS[0])
+    assert not run.cluster.nodes[2].machine.replica.primary
 
 
 @pytest.mark.parametrize("node", ["n1", "n2"])

@@ -13,6 +13,7 @@ from pathlib import Path
 from lxml import etree
 
 from tests.status.clusters import cluster
+from tests.support.patience import wait_until
 
 
 def test_monitor_exits_when_its_terminal_closes_without_a_signal(tmp_path: Path) -> None:
@@ -32,6 +33,6 @@ def test_monitor_exits_when_its_terminal_closes_without_a_signal(tmp_path: Path)
             seen += os.read(ours, 65536)
         os.close(ours)
         try:
-            monitor.wait(120)
+            wait_until(lambda: monitor.poll() is not None, "the monitor's exit", timeout=120)
         finally:
             monitor.kill()

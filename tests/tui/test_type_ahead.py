@@ -210,3 +210,4 @@ async def test_key_that_arrives_after_the_monitor_ends_is_ignored(tmp_path: Path
     async with monitor(cib_file(tmp_path)) as (app, _):
         pass
     await app.on_event(events.Key("down", None))
+    assert not app.is_dealing and not app._typed

@@ -48,7 +48,9 @@ def test_unsuitable_host_is_refused_with_a_remedy(lines: list[str], words: str) 
 
 
 def test_suitable_or_already_connected_host_is_accepted() -> None:
-    check(machine(*OURS, "runs hashell-remoted", LISTENS, CONNECTED), HOST, "3121", connected_to_us=True)
+    connected = machine(*OURS, "runs hashell-remoted", LISTENS, CONNECTED)
+    assert connected.listening == connected.connected == {"3121"}
+    check(connected, HOST, "3121", connected_to_us=True)
     check(machine(*THEIRS), HOST, "3121", connected_to_us=False)
 
 

@@ -75,7 +75,9 @@ while writer.is_alive():
 
 
 def test_canonicalizing_is_safe_while_another_thread_serializes_the_document() -> None:
-    subprocess.run([sys.executable, "-c", _TWO_THREADS], check=True)
+    result = subprocess.run([sys.executable, "-c", _TWO_THREADS], capture_output=True, text=True)
+    # An exception in the second thread does not change the exit status.
+    assert result.returncode == 0 and "Traceback" not in result.stderr, result.stderr
 
 
 def test_canonical_form_ignores_attribute_order_and_tail_text() -> None:

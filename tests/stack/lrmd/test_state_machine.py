@@ -366,6 +366,7 @@ def test_random_requests_keep_the_invariants() -> None:
             timers += [e.name for e in effects if isinstance(e, SetTimer)]
         while active:
             active += [run for run, _ in runs(bench.finish(active.pop()))]
+        assert not any(resource.active for resource in bench.core._queues.resources.values()), seed
 
 
 def test_cancelled_monitor_reports_its_last_result() -> None:

@@ -73,9 +73,10 @@ def test_sender_of_foreign_magic_is_guessed() -> None:
 def test_arbitrary_bytes_raise_only_packet_error(tail: bytes) -> None:
     for kind in range(6):
         try:
-            decode(b"\x70\xc0\x03" + bytes([kind]) + tail)
+            packet = decode(b"\x70\xc0\x03" + bytes([kind]) + tail)
         except PacketError:
-            pass
+            continue
+        assert decode(packet.encode()) == packet
 
 
 def test_sequence_numbers_wrap() -> None:

@@ -269,5 +269,9 @@ async def test_metadata_error_does_not_block_a_device_query(
 
 async def test_fencer_exits_on_the_stop_event_while_waiting_for_membership(tmp_path: Path) -> None:
     lonely = NodeSettings(name="x", ipc_prefix=f"lonely{tmp_path.name}-", user="", log_dir=tmp_path, embedded=True)
-    async with running(lonely, fencer_daemon):
-        await asyncio.sleep(0.05)
+    stop = asyncio.Event()
+    daemon = asyncio.create_task(fencer_daemon.main(lonely, stop))
+    await asyncio.sleep(0.05)
+    assert not daemon.done()
+    stop.set()
+    await asyncio.wait_for(daemon, 20)

@@ -11,7 +11,7 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.installation import check_installation
+from hashell.stack.supervisor.installation import check_installation, find_unreadable
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="only root can act as another user")
 FILES = ("lib/package/__init__.py", "lib/package/inner/late.so", "lib/package/__pycache__/cached.py")
@@ -39,4 +39,4 @@ def test_the_outermost_unreadable_path_prevents_the_start(root: Path, closed: st
 def test_private_bytecode_and_an_unlistable_parent_do_no_harm(root: Path) -> None:
     root.chmod(0o711)
     (root / "lib/package/__pycache__").chmod(0o700)
-    check_installation(NodeSettings(user="nobody"), [str(root / "lib/package")])
+    assert not list(find_unreadable(NodeSettings(user="nobody"), [str(root / "lib/package")]))

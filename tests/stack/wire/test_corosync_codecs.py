@@ -158,9 +158,10 @@ def test_any_bytes_are_a_request_or_an_error(service, body, ident):
     data = struct.pack("=i4xi4x", ident, 16 + len(body)) + body
     for decode in (service.CODEC.requests.decode, service.CODEC.events.decode):
         try:
-            decode(data)
+            message = decode(data)
         except CodecError:
-            pass
+            continue
+        assert struct.unpack_from("=i", message.encode()) == (ident,)
 
 
 @pytest.mark.parametrize(

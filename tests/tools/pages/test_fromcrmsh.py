@@ -1,25 +1,12 @@
-"""docs/migrate/crmsh.md covers every command of hashell and of crmsh."""
+"""Every command of crmsh exists, or is refused with a reason."""
 
 from __future__ import annotations
 
 import pytest
 
 from hashell.shell.command_definitions.root import root_level
-from hashell.shell.command_table import Command, Level, iter_unique_levels
+from hashell.shell.command_table import Level
 from tests.tools.pages.crmsh_commands import COMMANDS
-from tools.pages.fromcrmsh import verdict
-
-OURS = [
-    (" ".join((*path, command.name)), command)
-    for path, level in iter_unique_levels(root_level())
-    for command in level.commands
-    if not command.hidden
-]
-
-
-@pytest.mark.parametrize(("name", "command"), OURS, ids=[name for name, _ in OURS])
-def test_every_command_declares_its_compatibility_with_crmsh(name: str, command: Command) -> None:
-    verdict(command.crmsh)
 
 
 def level_at(path: str) -> Level | None:

@@ -49,9 +49,10 @@ def test_frames_survive_a_round_trip(text, ident, flags, packed):
 @given(st.binary(max_size=120))
 def test_any_bytes_are_a_frame_or_an_error(data):
     try:
-        pcmkframe.decode(data)
-    except pcmkframe.FrameError:
-        pass
+        ident = pcmkframe.decode(data).ident
+    except pcmkframe.FrameError as error:
+        ident = error.ident  # the refusal is sent as the reply to this request
+    assert len(data) < 4 or (ident,) == struct.unpack_from("=i", data)
 
 
 @given(st.integers(0, 43), st.integers(0, 255))
@@ -60,9 +61,10 @@ def test_damaged_frames_never_raise_anything_else(where, value):
         data = bytearray(pcmkframe.encode(1, 0, b"<abcdef/>", packed))
         data[where] = value
         try:
-            pcmkframe.decode(bytes(data))
+            frame = pcmkframe.decode(bytes(data))
         except pcmkframe.FrameError:
-            pass
+            continue
+        assert frame.text == (data[40:-1] if packed else b"<abcdef/>")  # only compressed text has a checksum
 
 
 def test_decompression_bomb_is_refused_without_unpacking_it():

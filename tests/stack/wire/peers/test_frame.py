@@ -86,10 +86,12 @@ def test_damaged_frames_are_dropped_with_a_reason(data):
 @given(st.integers(0, 600), st.binary(min_size=1, max_size=8))
 def test_damage_anywhere_never_raises_anything_else(where, junk):
     data = frame(text=b"<abcdefg/>")
+    damaged = data[:where] + junk + data[where + len(junk) :]
     try:
-        decode(data[:where] + junk + data[where + len(junk) :], 2, 1, "node1")
+        message = decode(damaged, 2, 1, "node1")
     except Dropped:
-        pass
+        return
+    assert (message.text, message.sender_nodeid) == (damaged[592:-1], 2) and message.to_nodeid in (0, 1)
 
 
 def test_names_that_are_too_long_are_refused():

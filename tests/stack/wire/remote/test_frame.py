@@ -92,10 +92,14 @@ def test_invalid_header_is_refused_before_the_payload_arrives(begin, reason):
 
 @given(st.binary(max_size=120))
 def test_any_bytes_are_messages_or_an_error(data):
-    try:
-        MessageReader().feed(data)
-    except RemoteFrameError:
-        pass
+    def read(pieces):
+        reader = MessageReader()
+        try:
+            return [text for piece in pieces for text in reader.feed(piece)]
+        except RemoteFrameError as error:
+            return str(error)
+
+    assert read([data]) == read(bytes([byte]) for byte in data)
 
 
 def test_remote_header_is_added_to_a_copy():

@@ -1,6 +1,12 @@
 # The project's own commands. `make demo` and `make test` need nothing but Python 3.11 or newer and make.
 PYTHON ?= python3
 VENV := .venv
+CONSTRAINTS := constraints.txt
+# With the lowest versions of the libraries that pyproject.toml allows: make test LOWEST=1
+ifdef LOWEST
+VENV := build/lowest
+CONSTRAINTS := build/lowest.txt
+endif
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.installed
 RUNS := $(VENV)/.runs
@@ -11,6 +17,9 @@ ALL_TOOLS := $(VENV)/.all
 AXE := $(VENV)/axe/node_modules/axe-core/axe.min.js
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
+# A directory for the files of the tests outside the labs. pytest empties it, so a nested run must not inherit it.
+unexport BASETEMP
+TEMP_FLAG := $(BASETEMP:%=--basetemp=%)
 
 .PHONY: lock demo test test-live test-offline test-slow test-all test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
     test-browser faults faults-smoke soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted model \
@@ -40,15 +49,20 @@ $(SITE): EXTRA := site
 $(BUILDS): EXTRA := build
 $(BROWSER_TOOLS): EXTRA := browser
 $(ALL_TOOLS): EXTRA := dev,site,browser
-$(STAMP) $(RUNS) $(SITE) $(BUILDS) $(BROWSER_TOOLS) $(ALL_TOOLS): pyproject.toml constraints.txt
+$(STAMP) $(RUNS) $(SITE) $(BUILDS) $(BROWSER_TOOLS) $(ALL_TOOLS): pyproject.toml $(CONSTRAINTS)
 	@command -v $(PYTHON) >/dev/null || \
 	    { echo "there is no $(PYTHON) here; on Debian: apt-get install python3-venv" >&2; exit 5; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.platform != "linux")' || \
 	    { echo "hashell runs on Linux only; elsewhere, use it in a virtual machine or a container" >&2; exit 5; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	    { echo "hashell needs Python 3.11 or newer; say which with: make PYTHON=python3.12 $(MAKECMDGOALS)" >&2; exit 5; }
-	@$(PYTHON) -m tools.makevenv $(VENV) $(EXTRA)
+	@$(PYTHON) -m tools.makevenv $(VENV) $(EXTRA) $(CONSTRAINTS)
 	@touch $@
+
+build/lowest.txt: pyproject.toml constraints.txt tools/lowest.py
+	@mkdir -p build
+	@$(PYTHON) -m tools.lowest >$@.new
+	@mv $@.new $@
 
 # Reuse the development environment if it exists.
 demo: $(if $(wildcard $(STAMP)),$(STAMP),$(RUNS))
@@ -92,11 +106,11 @@ test-all: TIER := -n 4
 test-all: MARKS := full or not full
 test test-live test-offline test-slow test-all: setup
 	$(PYTEST) -q --dist loadfile --no-loadscope-reorder --ignore=tests/benchmarks $(TIER) \
-	    -m '($(MARKS)) and not scheduler_cases' $(PYTEST_FLAGS)
+	    -m '($(MARKS)) and not scheduler_cases' $(TEMP_FLAG) $(PYTEST_FLAGS)
 
 # The web console in Chromium. To keep screenshots: HASHELL_SCREENSHOTS=build/screenshots
 test-browser: setup $(BROWSER_TOOLS) $(AXE)
-	$(PYTEST) -q tests/browser $(PYTEST_FLAGS)
+	$(PYTEST) -q tests/browser $(TEMP_FLAG) $(PYTEST_FLAGS)
 
 $(AXE): | setup
 	@command -v npm >/dev/null || { echo "npm is needed to fetch axe-core; on Debian: apt-get install npm" >&2; exit 5; }
@@ -145,6 +159,7 @@ fuzz: setup
 	@$(BIN)/python -m tests.adversary --share $${HASHELL_SHARE:-1} --seed $${HASHELL_SEED:-1} $(HASHELL_PARTS)
 
 # Model checking with Spin: see docs/internals/models.md. One model: HASHELL_PARTS=merge
+# Only the models that differ from tests/spin/checked.json: HASHELL_PARTS=--changed
 model:
 	@$(PYTHON) -m tests.spin $(HASHELL_PARTS)
 
@@ -199,7 +214,7 @@ bench: setup
 
 # The tests that read Pacemaker's scheduler cases, and are skipped without them.
 test-scheduler-cases: setup
-	$(PYTEST) -q -n 2 --timeout=3000 -m scheduler_cases
+	$(PYTEST) -q -n 2 --timeout=3000 -m scheduler_cases $(TEMP_FLAG)
 
 explain-scheduler-cases: setup
 	@$(BIN)/python -c 'from tests.conformance.scheduler_runner import explain_missing_cases as explain; print(explain())'

@@ -1,4 +1,4 @@
-"""`python -m tools.makevenv DIRECTORY [EXTRA]`: install the checkout into a virtual environment, at locked versions."""
+"""`python -m tools.makevenv DIRECTORY [EXTRA [CONSTRAINTS]]`: install the checkout into a virtual environment."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def compile_packages(directory: Path) -> None:
     run([str(directory / "bin" / "python"), "-m", "compileall", "-qq", "-j0", str(directory / "lib")])
 
 
-def main(directory: Path, extra: str = "") -> str:
+def main(directory: Path, extra: str = "", constraints: str = "constraints.txt") -> str:
     """Set up the environment of the checkout. Return an error message, or an empty string."""
     try:
         directory.mkdir(exist_ok=True)
@@ -55,7 +55,7 @@ def main(directory: Path, extra: str = "") -> str:
     if not os.access(directory, os.W_OK):
         return f"{directory.absolute()} belongs to another user; delete it and try again"
     is_for_development = extra not in ("", "serve")
-    wanted = ["--constraint", "constraints.txt", "--no-compile", *_EDITABLE, f".[{extra}]" if extra else "."]
+    wanted = ["--constraint", constraints, "--no-compile", *_EDITABLE, f".[{extra}]" if extra else "."]
     if is_for_development:
         wanted.append("pip")  # The tests need it in the environment.
     progress = Progress(f"setting up {directory}")

@@ -21,6 +21,8 @@ import os, sys, time
 if "install" in sys.argv:
     with open("installed", "a") as kept:
         print(*sys.argv[sys.argv.index("-e") + 1 :], file=kept)
+    with open("constraints-used", "w") as kept:
+        print(sys.argv[sys.argv.index("--constraint") + 1], end="", file=kept)
     print("Collecting rich>=13 (from hashell)", flush=True)
     time.sleep(float(os.environ.get("PAUSE", 0)))
     if os.path.exists("broken"):
@@ -37,6 +39,7 @@ def tree(tmp_path: Path) -> Path:
         "Makefile",
         "pyproject.toml",
         "constraints.txt",
+        "tools/lowest.py",
         "tools/makevenv.py",
         "tools/progress.py",
         "tools/__init__.py",
@@ -77,6 +80,13 @@ def test_demo_does_not_install_development_tools(tree: Path) -> None:
     os.utime(tree / "pyproject.toml", (2**31, 2**31))
     make(tree, "demo")
     assert installed(tree) == [".[serve]", ".[dev] pip", ".[dev] pip"], "and keeps them when something else is needed"
+
+
+def test_lowest_versions_get_their_own_environment(tree: Path) -> None:
+    assert make(tree, "setup", "LOWEST=1").returncode == 0
+    constraints = (tree / (tree / "constraints-used").read_text()).read_text()
+    assert constraints != (tree / "constraints.txt").read_text() and "lxml==" in constraints
+    assert (tree / "build/lowest/.installed").exists() and not (tree / ".venv/.installed").exists()
 
 
 def test_failed_install_shows_pips_error_and_is_retried(tree: Path) -> None:

@@ -89,20 +89,40 @@ def ensure_image(home: Path, source: Path, packages: Sequence[str], *, bare: boo
         inputs = [hash_files(base, [".ready"]), hash_files(REPO, _BUILDERS), hash_files(source, _PACKAGED), *packages]
         image = cache / hashlib.sha256(f"{inputs} {bare}".encode()).hexdigest()[:16]
         if not (image / "root.img").exists():  # It is renamed into place as the last step of a build.
-            _build_image(base, source, packages, image, bare=bare)
+            _build_image(base, _ensure_debs(home, source), packages, image, bare=bare)
         image.touch()
         for old in sorted(cache.iterdir(), key=lambda path: path.stat().st_mtime)[:-_CACHED_IMAGES]:
-            shutil.rmtree(old)
+            _discard(old, home / "removed")
     return image
 
 
-def _build_image(base: Path, source: Path, packages: Sequence[str], image: Path, *, bare: bool) -> None:
+def _discard(image: Path, trash: Path) -> None:
+    """Delete an image in the background, which can take a minute, along with the rest of interrupted deletions."""
+    trash.mkdir(exist_ok=True)
+    image.rename(tempfile.mkdtemp(dir=trash))
+    script = 'flock "$0" rm -rf "$0"/* </dev/null >/dev/null 2>&1 &'
+    subprocess.run(["sh", "-c", script, trash], check=True)
+
+
+def _ensure_debs(home: Path, source: Path) -> Path:
+    """Return a directory with the Debian packages of `source`. They are built once for all images."""
+    debs = home / "debs"
+    stamp, digest = debs / ".digest", hash_files(REPO, _BUILDERS) + hash_files(source, _PACKAGED)
+    if not stamp.exists() or stamp.read_text() != digest:
+        shutil.rmtree(debs, ignore_errors=True)
+        build = [sys.executable, "-m", "tools.packages", "--for", "debian13", "--source", source, "--to", debs]
+        subprocess.run(build, cwd=REPO, check=True)
+        stamp.write_text(digest)
+    return debs
+
+
+def _build_image(base: Path, built: Path, packages: Sequence[str], image: Path, *, bare: bool) -> None:
     shutil.rmtree(image, ignore_errors=True)
     image.mkdir()
     subprocess.run(["cp", "-a", "--reflink=auto", base, image / "root"], check=True)
     with tempfile.TemporaryDirectory() as debs:
-        build = [sys.executable, "-m", "tools.packages", "--for", "debian13", "--source", source, "--to", debs]
-        subprocess.run(build, cwd=REPO, check=True)
+        for package in built.glob("*.deb"):
+            shutil.copy(package, debs)
         lab = Lab(Path(debs), image)
         if bare:
             lab.call("edit", "sh", "-ec", _DOWNLOAD, "download", *packages)

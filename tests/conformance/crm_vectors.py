@@ -72,7 +72,8 @@ def _tree(element: ET.Element, top: bool = True) -> tuple[object, ...]:
     return element.tag, tuple(sorted(attrs.items())), tuple(_tree(c, False) for c in element if isinstance(c.tag, str))
 
 
-def _by_process(case: dict[str, str]) -> str:
+def compare_by_process(case: dict[str, str]) -> str:
+    """Return the `difference` of a case whose commands each run in their own process."""
     with tempfile.TemporaryDirectory() as folder:
         env = {**os.environ, **prepare(case, Path(folder))}
 
@@ -91,7 +92,7 @@ def _by_process(case: dict[str, str]) -> str:
 def main(pattern: str = "") -> int:
     cases = {name: case for name, case in load().items() if re.search(pattern, name)}
     with ThreadPoolExecutor(2) as pool:
-        found = dict(zip(cases, pool.map(_by_process, cases.values()), strict=True))
+        found = dict(zip(cases, pool.map(compare_by_process, cases.values()), strict=True))
     for name, why in found.items():
         if why:
             print(f"{name}: {why}")

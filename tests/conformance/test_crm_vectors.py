@@ -45,6 +45,13 @@ def test_result_matches_crmsh_or_a_known_deviation(
         assert not crm_vectors.difference(case, tmp_path, lambda line: run(line, monkeypatch, capsys))
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("name", list(crm_vectors.load())[::15])
+def test_separate_processes_give_the_same_result(name: str) -> None:
+    """`make conformance` runs all cases this way."""
+    assert crm_vectors.compare_by_process(crm_vectors.load()[name]) == DEVIATIONS.get(name, {}).get("differs", "")
+
+
 def test_deviations_are_explained() -> None:
     assert all(len(entry["reason"]) > 5 and entry["differs"] in ("rc", "cib", "show") for entry in DEVIATIONS.values())
     assert set(DEVIATIONS) <= set(crm_vectors.load())

@@ -12,16 +12,21 @@ import pytest
 from tests.support.patience import DEADLINE, wait_until
 
 SCRIPT = Path(__file__).parents[1] / ".ci/run"
-#: A target outside the idle scheduling class uses real time. It fails if another one is running.
+#: A target outside the idle scheduling class uses real time. It fails if another one of its lane is running.
 MAKE = """
 echo "$* cases=$HASHELL_SCHEDULER_CASES" >>"$STATE/calls"
 [ -z "$HASHELL_SEED$PYTEST_ADDOPTS" ] || exit 8
 [ -n "$CI" ] || exit 7
 if ! chrt -p $$ | grep -q IDLE; then
-    mkdir "$STATE/real-time" || exit 9
-    sleep 0.05
-    rmdir "$STATE/real-time"
+    case $1 in
+        test-browser | lab-vm-smoke) lanes=side;;
+        test-live | faults-seeds) lanes="main side";;
+        *) lanes=main;;
+    esac
+    (cd "$STATE" && mkdir $lanes && sleep 0.05 && rmdir $lanes) || exit 9
 fi
+mkdir "$BASETEMP" || exit 6
+printf '%s\\n' "$BASETEMP" "$PWD" >>"$STATE/directories"
 [ "$1" != "$DIRTY" ] || touch leftover
 case " $HANG " in *" $1 "*)
     trap 'touch "$STATE/$1.cleaned"; exit 130' INT
@@ -37,7 +42,8 @@ pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="git is not inst
 def start(tmp_path):
     repository = tmp_path / "repository"
     programs = {"bin/make": MAKE, "bin/dpkg-query": "echo installed", "repository/tools/peerlab/peerlab": ""}
-    programs["bin/python3.15"] = "echo $0"
+    programs |= {f"bin/python{version}": "echo $0" for version in ("3.6", "3.13", "3.15")}
+    programs["repository/.venv/bin/coverage"] = "echo 90"
     for name, text in programs.items():
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -70,7 +76,30 @@ def test_every_failing_stage_is_reported(start):
 
 def test_only_the_named_stages_run(start, tmp_path):
     assert finish(start("spin", "test")) == (0, dict.fromkeys(("setup", "test", "spin", "unchanged"), "passed"))
-    assert [call.split()[0] for call in (tmp_path / "calls").read_text().splitlines()] == ["setup-all", "test", "model"]
+    targets = [call.split()[0] for call in (tmp_path / "calls").read_text().splitlines()]
+    assert sorted(targets) == ["model", "setup-all", "test"]
+
+
+def test_full_run_is_the_default_and_the_extra_stages_once_each(start, tmp_path):
+    (tmp_path / "shared/scheduler-cases").mkdir(parents=True)
+    default, extra = finish(start())[1], finish(start("--extra"))[1]
+    assert default.keys() & extra.keys() == {"setup", "unchanged"}
+    (tmp_path / "calls").unlink()
+    assert finish(start("--full")) == (0, dict.fromkeys(default | extra, "passed"))
+    assert len((tmp_path / "calls").read_text().splitlines()) == len((default | extra).keys() - {"unchanged"})
+
+
+def test_run_removes_its_clones_and_temporary_directories(start, tmp_path):
+    assert finish(start("test", "lowest", "live", FAIL="test-live"))[0] == 1
+    directories = [Path(line) for line in (tmp_path / "directories").read_text().splitlines()]
+    assert directories and not [path for path in directories if path.parent.exists()]
+
+
+def test_offline_stages_run_beside_the_first_stage(start, tmp_path):
+    process = start("live", "check", "seeds", HANG="test-live check simulation-smoke")
+    wait_until(lambda: len(list(tmp_path.glob("*.started"))) == 3)
+    process.send_signal(signal.SIGTERM)
+    assert list(finish(process)[1].values()).count("interrupted") == 3
 
 
 @pytest.mark.parametrize("word", ["tset", "--ful", "te.t", ""])
@@ -106,13 +135,13 @@ def test_stage_cannot_skip_itself_with_an_exit_status(start):
 
 
 def test_interrupted_run_lets_its_stages_clean_up_and_starts_no_more(start, tmp_path):
-    process = start(HANG="faults-smoke check test-offline")
-    wait_until(lambda: len(list(tmp_path.glob("*.started"))) == 3)
+    process = start(HANG="lab-smoke test-browser simulation-smoke test-offline")
+    wait_until(lambda: len(list(tmp_path.glob("*.started"))) == 4)
     process.send_signal(signal.SIGTERM)
     status, results = finish(process)
-    assert status == 130 and len(list(tmp_path.glob("*.cleaned"))) == 3
-    assert {name for name in results if results[name] == "passed"} == {"setup", "test", "live", "browser"}
-    assert {name for name in results if results[name] == "interrupted"} == {"faults", "check", "offline"}
+    assert status == 130 and len(list(tmp_path.glob("*.cleaned"))) == 4
+    assert {name for name in results if results[name] == "passed"} == {"setup", "test", "live"}
+    assert {name for name in results if results[name] == "interrupted"} == {"lab", "browser", "seeds", "offline"}
 
 
 def test_callers_settings_do_not_reach_the_stages(start):

@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[1]
 #: Seconds that a file of the fast tier may take. Exceeding them fails nothing, because the host may be slow.
 BUDGET = 2.0
 #: Seconds. At the lowest priority, a test may get no CPU time for minutes.
-_OFFLINE_TIMEOUT = 1800
+_OFFLINE_TIMEOUT = 3000
 _TIER_LISTS = ("fast", "live-systems", "offline-systems", "live", "offline")
 
 

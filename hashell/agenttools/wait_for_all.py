@@ -10,7 +10,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.sources import LiveSource
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.hints import translate_commands
+from hashell.model.hints import Advice
 from hashell.operations import wait_for_all
 from hashell.operations.context import Context
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
@@ -34,7 +34,7 @@ def turn_on(source: LiveSource, user: str, conf: CorosyncText, resources: list[s
             wait_for_all.turn_on(_ToolContext(connection), source.settings, conf, resources)
         except HashellError as error:
             cause = error.diagnostics[0]
-            remedy = translate_commands(cause.remedy(), _add_program)
+            remedy = Advice(cause.remedy()).render(_add_program)
             refusal = failed(cause.text(), remedy, reason="wait-for-all-required")
             raise HashellError(*refusal.diagnostics, exit_code=ExitCode.UNSAFE) from None
 

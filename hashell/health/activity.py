@@ -11,6 +11,7 @@ from hashell.health.context import Context
 from hashell.health.requirements import SERVERS, is_self_contained
 from hashell.health.results import Check, State, conclude
 from hashell.health.survey import Subject, Survey, covers
+from hashell.model.hints import Advice, Remedy
 from hashell.model.workloads import PROFILES
 from hashell.status.dashboard.problem import abbreviate_names
 
@@ -74,7 +75,7 @@ def _compare(survey: Survey, subject: Subject) -> Iterator[Check]:
         yield Check("activity", State.PROBLEM, message, advice, node, subject.id)
     for node in (each for each in subject.active if seen[each][0] is False):
         message = f"{subject.id} is down on {node}, but the cluster believes it is running ({seen[node][1]})"
-        advice = f"run `resource refresh {subject.id} {node}`"
+        advice = Advice("run `resource refresh {} {}`", subject.id, node)
         yield Check("activity", State.PROBLEM, message, advice, node, subject.id)
 
 
@@ -110,14 +111,14 @@ def _find_unserved_addresses(survey: Survey, instances: Sequence[_Instance]) -> 
             ports = [each.port for each in server.listeners if covers(each.host, vip.address)]
             if not ports or "apart" in ties:
                 continue
-            command = f"configure colocation {server.id}-with-{vip.id} inf: {server.subject.top} {vip.id}"
+            command = Remedy("configure colocation", f"{server.id}-with-{vip.id}", "inf:", server.subject.top, vip.id)
             if server.node != vip.node and served.isdisjoint(ports) and (ties or not served):
                 what = f"nothing listens on port {ports[0]} of {vip.address} ({vip.id} on {vip.node})"
                 message = f"{what}: {server.id} runs on {server.node}, and is not colocated with it"
-                yield server.report("services", message, f"run `{command}`")
+                yield server.report("services", message, Advice("run {}", command))
             elif ties and server.node == vip.node:
                 message = f"a failover can separate {server.id} from {vip.id}, because they are not colocated"
-                yield server.report("services", message, f"run `{command}`", is_sure=False)
+                yield server.report("services", message, Advice("run {}", command), is_sure=False)
 
 
 class _Instance:
@@ -191,7 +192,7 @@ class _Instance:
         peers = [p for p in peers if all(each.ip != self.address for each in self.survey.facts[p]["addresses"])]
         closed = [peer for peer in peers if answers[node].get(("connect", self.own[peer].ip, port)) == "blocked"]
         if (local := answers[node].get(("connect", self.address, port, True), "open")) != "open":
-            advice = f"run `resource restart {self.id}`" if local == "not accepted" else firewall
+            advice = Advice("run `resource restart {}`", self.id) if local == "not accepted" else firewall
             yield self.report("services", f"{what}: connections are {local}", advice)
         elif peers and all(answers[peer].get(("connect", self.address, port), "open") != "open" for peer in peers):
             # If all nodes block the port, the firewall may be meant to admit only the clients.
@@ -251,7 +252,8 @@ class _Instance:
         elif unit and self.listeners:
             gap, advice = "a hang: it only asks systemd", "use an OCF agent that queries the service, or WatchdogSec"
         elif not (unit or self.subject.is_cloned or "OCF_CHECK_LEVEL" in names) and agent.type in _CHECK_LEVELS:
-            gap, advice = "a hang", f"add one with OCF_CHECK_LEVEL={_CHECK_LEVELS[agent.type]}; see `ra info {agent}`"
+            gap = "a hang"
+            advice = Advice("add one with OCF_CHECK_LEVEL={}; see `ra info {}`", _CHECK_LEVELS[agent.type], agent)
         else:
             return
         yield Check("monitors", State.NOTE, f"the monitor of {self.id} cannot notice {gap}", advice, "", self.id)

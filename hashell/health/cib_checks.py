@@ -15,6 +15,7 @@ from hashell.health.results import CIB, Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.hazards import Hazard
+from hashell.model.hints import Advice
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.unresponsive_daemons import EXECUTOR
 from hashell.stack.pengine import Role
@@ -26,6 +27,7 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.storage_problems import RECHECK
 
+_SET = "run `configure property {}={}`"
 _HEALTHY = {
     "cluster": "there is a DC and quorum, and fencing is enabled",
     "node": "no node is lost",
@@ -62,7 +64,7 @@ def check_configuration(context: Context) -> Iterator[Check]:
     misread = [each for each in found if isinstance(each, StoredMisreading)]
     if count := sum(each.severity is Severity.ERROR for each in (*refused, *found)):
         message = f"the configuration has {count} error{'s' * (count != 1)}"
-        yield Check("configuration", State.PROBLEM, message, "`verify` shows the details", separator=": ")
+        yield Check("configuration", State.PROBLEM, message, Advice("`verify` shows the details", lead=": "))
     elif not misread:
         yield Check("configuration", State.OK, "the configuration is valid", examined=CIB)
     yield from (Check("configuration", State.PROBLEM, each.text(), each.remedy()) for each in misread)
@@ -91,7 +93,7 @@ def check_status(context: Context) -> Iterator[Check]:
     reported = {check.node for check in found["node"]}
     for name in (node.name for node in board.nodes if node.state == "pending" and node.name not in reported):
         message = f"{name} is a member, but its controller has not joined, which can block starts and promotions"
-        advice = f"if this lasts, run `cluster restart {name}`"
+        advice = Advice("if this lasts, run `cluster restart {}`", name)
         found["node"].append(Check("pending-node", State.PROBLEM, message, advice, name))
     found["resource"] += [_convert(notice, State.PROBLEM) for notice in notices if notice.strands]
     found["resource"] += [*_check_replicas(context), *_check_pending(board)]
@@ -108,12 +110,10 @@ def check_status(context: Context) -> Iterator[Check]:
 
 
 def _convert(problem: Problem, state: State) -> Check:
-    tail = replace(problem, advice=problem.advice.removesuffix(RECHECK)).text.removeprefix(problem.what)
-    advice = tail.lstrip(";:, ")
+    advice = problem.advice.edit(lambda text: text.removesuffix(RECHECK))
     resource = problem.subject if problem.kind == "resource" else ""
-    separator = tail.removesuffix(advice)
     id = "pending-node" if problem.state == PENDING else f"status-{problem.kind}"
-    return Check(id, state, problem.what, advice, problem.node, resource, separator)
+    return Check(id, state, problem.what, advice, problem.node, resource)
 
 
 def _check_pending(board: Board) -> Iterator[Check]:
@@ -125,7 +125,7 @@ def _check_pending(board: Board) -> Iterator[Check]:
         elif view.role == "Stopping":
             message = f"{view.id} is stopping"
         if view.disabled_by != view.id and not view.orphan:
-            advice = f"repeat the check when the cluster is idle; `why {view.id}` shows what it waits for"
+            advice = Advice("repeat the check when the cluster is idle; `why {}` shows what it waits for", view.id)
             yield Check("status-resource", state, message, advice, resource=view.id)
 
 
@@ -133,7 +133,8 @@ def _check_replicas(context: Context) -> Iterator[Check]:
     reported = {(risk.subject, risk.node) for risk in context.board.risks}
     for clone, nodes in find_missing_replicas(context.working_set):
         for node in (node for node in nodes if (clone.id, node) not in reported):
-            message, advice = f"{clone.id} lacks an instance on {node}", f"`why {clone.id} {node}` shows the reason"
+            message = f"{clone.id} lacks an instance on {node}"
+            advice = Advice("`why {} {}` shows the reason", clone.id, node)
             yield Check("replicas", State.PROBLEM, message, advice, node, clone.id)
     for clone in (top for top in context.working_set.resources if top.promotable and top.clone.promoted_max > 1):
         promoted, places = context.board.primaries(clone.id), context.board.places(clone.id)
@@ -141,7 +142,8 @@ def _check_replicas(context: Context) -> Iterator[Check]:
         allowed = places.keys() - {node.name for each in limits for node in each.nodes if node.score < 0}
         if 0 < len(promoted) < (wanted := min(clone.clone.promoted_max, len(allowed))):
             message = f"{clone.id} is promoted on only {len(promoted)} of {wanted} nodes"
-            yield Check("replicas", State.PROBLEM, message, f"`why {clone.id}` shows the reason", resource=clone.id)
+            advice = Advice("`why {}` shows the reason", clone.id)
+            yield Check("replicas", State.PROBLEM, message, advice, resource=clone.id)
 
 
 def check_replica_states(context: Context) -> Iterator[Check]:
@@ -174,7 +176,7 @@ def check_safeguards(context: Context) -> list[Check]:
         effect = "an isolated node keeps its resources and fences the others"
         unsafe.append(("no-quorum-policy", "ignore", "freeze" if uses_dlm(query) else "stop", effect))
     found = [
-        Check("safeguards", State.PROBLEM, f"{name}={value}: {effect}", f"run `configure property {name}={safe}`")
+        Check("safeguards", State.PROBLEM, f"{name}={value}: {effect}", Advice(_SET, name, safe))
         for name, value, safe, effect in unsafe
     ]
     reported = tuple(f"{name}=" for name, *_ in unsafe)

@@ -18,6 +18,7 @@ from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError
+from hashell.model.hints import Advice, Remedy
 from hashell.settings import TOKEN_FILE
 from hashell.status.membership.peer_diagnosis import find_authkey
 
@@ -44,7 +45,7 @@ def check_secrets(context: Context) -> list[Check]:
     for secret in secrets:
         states, versions = inventory.states(secret), len(set(inventory.values(secret).values()))
         verb = "sync" if versions or not context.scope.peers else "set"
-        advice = f"`{secret.command(verb)}{' --from NODE' * (versions > 1)}` repairs it"
+        advice = Advice("{} repairs it", Remedy(secret.command(verb) + " --from NODE" * (versions > 1)))
         found += [
             Check("secrets", State.PROBLEM, f"secret {secret} on {node}: {states[node]}", advice, node, secret.resource)
             for node in inventory.reached(secret)
@@ -103,9 +104,9 @@ def compare_tokens(copies: Mapping[str, TokenCopy]) -> Iterator[Check]:
         holders = [node for node, copy in copies.items() if key in copy.tokens]
         if key in revoked:
             message = f"the revoked token {name} is still in {TOKEN_FILE} on {' '.join(holders)}"
-            yield Check("tokens", State.PROBLEM, message, f"`{SYNC}` deletes it", holders[0])
+            yield Check("tokens", State.PROBLEM, message, Advice("{} deletes it", Remedy(SYNC)), holders[0])
         elif len(holders) < len(copies):
-            advice = f"run `{SYNC}` there, or `hashell serve token revoke {name}`"
+            advice = Advice("run {} there, or `hashell serve token revoke {}`", Remedy(SYNC), name)
             yield Check("tokens", State.PROBLEM, f"the token {name} exists only on {' '.join(holders)}", advice)
     access = {
         node: f"{file.permissions.owner} {file.permissions.mode:o} (directory {file.parents[file.path.parent].mode:o})"
@@ -122,7 +123,8 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
     if hosts := list(_select_hosts(context, "member", "voter").values()):
         map_hosts(hosts, Host.conf)  # `detect_conf_drift` skips a file that cannot be read
         other = detect_conf_drift(hosts)
-        found = [Check("corosync-conf", State.PROBLEM, other.text(), other.remedy(), separator=": ")] if other else []
+        advice = Advice(other.remedy() if other else "", lead=": ")
+        found = [Check("corosync-conf", State.PROBLEM, other.text(), advice)] if other else []
         names = [host.name for host in hosts]
         yield from _conclude(context, "corosync-conf", found, "the nodes have the same corosync.conf", names)
 

@@ -19,6 +19,7 @@ from hashell.health.results import Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hints import Advice
 from hashell.model.query.fencing import WATCHDOG_AGENT
 from hashell.stack.wire.corosync.ipc_clients import is_ring_stalled
 
@@ -105,7 +106,7 @@ def _try_survivors(
                 _ID, state, f"{device} was not tested from {name} for target {target}: {reason}", "", target, device
             )
         else:
-            advice = f"check the device, and its address, credentials and port in `configure show {device}`"
+            advice = Advice("check the device, and its address, credentials and port in `configure show {}`", device)
             yield Check(
                 _ID, state, f"{name} would be unable to fence {target} with {device}: {reason}", advice, target, device
             )

@@ -17,6 +17,7 @@ from hashell.health.results import CIB, Check, State, conclude
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_proofs import read_proofs
+from hashell.model.hints import Advice
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
 from hashell.model.timing_checks import TimingSettings, UnsafeTiming, read_settings
 from hashell.model.values.dates import format_local_time
@@ -43,7 +44,7 @@ def check_fencing(context: Context) -> Iterator[Check]:
         yield Check("fence-race", State.NOTE, *RACE)  # a note, because a device may have a delay of its own
     for device in find_agent_delays(context.cib) if board.stonith_enabled else ():
         message = f"{device} waits for its agent's `delay` even if the node is off"
-        advice = f"replace it with pcmk_delay_base, which ends early in that case: `configure edit {device}`"
+        advice = Advice("replace it with pcmk_delay_base, which ends early in that case: `configure edit {}`", device)
         yield Check("fence-delay", State.NOTE, message, advice, resource=device)
     if context.is_live and board.stonith_enabled:
         yield from _report_unknown_devices(context)
@@ -58,7 +59,7 @@ def _report_unknown_devices(context: Context) -> Iterator[Check]:
 
     for device in find_unknown_devices(context.cib, read_metadata):
         message = f"{device} leaves a fenced node off, because its agent's `on` might resume or reconnect that node"
-        advice = f"if you know what the agent does, set hashell_device_kind: `configure edit {device}`"
+        advice = Advice("if you know what the agent does, set hashell_device_kind: `configure edit {}`", device)
         yield Check("fence-kind", State.NOTE, message, advice, resource=device)
 
 
@@ -88,7 +89,7 @@ def _check_recovery_timeouts(context: Context) -> list[Check]:
     if settings == TimingSettings():
         return []
     report = context.connection.run(check_timing(context.settings, settings))
-    found = [Check("timeouts", State.PROBLEM, each.text(), each.remedy(), separator=": ") for each in report.hazards]
+    found = [Check("timeouts", State.PROBLEM, each.text(), Advice(each.remedy(), lead=": ")) for each in report.hazards]
     found += [Check("timeouts", State.NOTE, each.text(), each.remedy()) for each in report.mismatches]
     for source in report.unreadable:
         found.append(

@@ -18,6 +18,7 @@ from hashell.health.requirements import Requirement, Requirements, list_daemon_r
 from hashell.health.results import Check, State, conclude
 from hashell.model.diagnostics import HashellError, printable
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
+from hashell.model.hints import Advice
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.status.dashboard.problem import abbreviate_names
@@ -190,7 +191,7 @@ def list_mount_requirements(resource: str, node: str, parameters: Mapping[str, s
         (
             'case ",$2," in *,ro,*|*,emergency_ro,*) false;; esac',
             "is mounted read-only",
-            f"look for disk errors in dmesg there and repair them, then run `resource restart {resource}`",
+            Advice("look for disk errors in dmesg there and repair them, then run `resource restart {}`", resource),
         ),
         (f"{usage}; test $3 -eq 0 -o $1 -ge $(({_MIN_FREE} / $2 + 1))", "is full", "free some space"),
         (f"{usage}; test $4 = 0 -o $5 != 0", "has no free inodes", "delete some files"),

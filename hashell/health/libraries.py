@@ -9,6 +9,7 @@ from hashell.health.prober import Prober
 from hashell.health.results import Check, State
 from hashell.health.services import list_services
 from hashell.model.diagnostics import printable
+from hashell.model.hints import Advice, Remedy
 from hashell.model.workloads import SPARED_UNITS
 
 _ID = "libraries"
@@ -32,10 +33,11 @@ def report_replaced_libraries(context: Context) -> Iterator[Check]:
             if node in context.list_online("member"):
                 # An agent's stop leaves some of its units running, such as rpcbind.
                 spared = " ".join(sorted({unit for unit, _ in found}.intersection(SPARED_UNITS)))
-                command = f"'systemctl try-restart {spared}'" if spared else "true"
-                advice = f"`cluster upgrade --run {command} {node}` moves the resources away and restarts the node"
+                command = f"systemctl try-restart {spared}" if spared else "true"
+                remedy = Remedy("cluster upgrade --run", command, node)
+                advice = Advice("{} moves the resources away and restarts the node", remedy)
             else:
-                advice = "restart hashell's service on that host while all other nodes are online"
+                advice = Advice("restart hashell's service on that host while all other nodes are online")
             yield Check(_ID, State.NOTE, message, advice, node)
 
 

@@ -16,6 +16,7 @@ from hashell.health.results import Check, State, conclude
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
+from hashell.model.hints import Advice, Remedy
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.token_checks import advise_token, check_dlm
 from hashell.settings import NodeSettings
@@ -158,7 +159,7 @@ def check_lease(context: Context) -> Iterator[Check]:
         if each.is_dc or each.node != context.local_name:
             subject, scope = (f"the DC {each.node}", "all") if each.is_dc else (each.node, "its")
             message = f"{subject} has no lease, so {scope} resources fail over only after fencing: {each.reason}"
-            yield Check("lease", State.NOTE, message, f"`{each.command}` changes that", each.node)
+            yield Check("lease", State.NOTE, message, Advice("{} changes that", Remedy(each.command)), each.node)
     names = {node.id: node.name for node in context.board.nodes}
     for nodeid, address in lease.doubles:
         node = names.get(str(nodeid), f"node {nodeid}")
@@ -166,14 +167,14 @@ def check_lease(context: Context) -> Iterator[Check]:
         yield Check("lease", State.PROBLEM, message, "remove the address from that node with ip addr del", node)
     for address in lease.stale:
         message = f"traffic from {address} is blocked here, because this node was isolated"
-        yield Check("lease", State.PROBLEM, message, _STALE_ADVICE.format(address), context.local_name)
+        yield Check("lease", State.PROBLEM, message, Advice(_STALE_ADVICE, address), context.local_name)
     if context.board.lease is not None and context.board.lease.is_expired:
         return  # reported with the problems of `status`
     if lease.state != "muted":
         if any(each.is_dc for each in suspended):
             return
         can_have_lease = len(names) + len(context.board.voters) > 2
-        advice = f"`{lease.remedy()}` changes that" if lease.remedy() and can_have_lease else ""
+        advice = lease.advise() if can_have_lease else ""
         state = State.OK if lease.held else State.NOTE
         yield Check("lease", state, lease.text(), advice, examined=(context.local_name,))
     elif not lease.stale:  # the keys were read while the daemon was changing them
@@ -193,14 +194,16 @@ def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
         yield Check("status-cluster", State.OK, "this partition has quorum", examined=("votequorum",))
         shut_out = connection.run(read_excluded_nodes(source))
         for name in (name for name in lost if name not in causes):
-            message, advice = f"{name} is not in the cluster membership", f"`cluster start {name}` brings it back"
+            message = f"{name} is not in the cluster membership"
+            advice = Advice("`cluster start {}` brings it back", name)
             if name in shut_out:
-                message, advice = CANNOT_JOIN.format(name), "`corosync status` on each of them shows which link is down"
+                message = CANNOT_JOIN.format(name)
+                advice = Advice("`corosync status` on each of them shows which link is down")
             found.append(Check("status-node", State.PROBLEM, message, advice, name))
         found = conclude("status-node", found, "all nodes are in the cluster membership", ["votequorum"])
     else:
         message = f"this node has no quorum and cannot reach {', '.join(lost) or 'enough votes'}"
-        advice = "check their resources with `hashell status` there, and the links with `corosync status` here"
+        advice = Advice("check their resources with `hashell status` there, and the links with `corosync status` here")
         yield Check("status-cluster", State.PROBLEM, message, advice)
     yield from found
     yield from _check_encryption(connection, source.settings)

@@ -11,6 +11,7 @@ from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
+from hashell.model.hints import Advice
 from hashell.model.replica_list import find_current_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
@@ -49,7 +50,7 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
     survival = FaultSimulator(root, 1, context.working_set.now, context.ring)
     for view in (view for view in context.board.resources if view.lacks_promoted):
         message = f"{view.id} has no primary, so its failover cannot be simulated"
-        yield Check(_ID, State.UNKNOWN, message, f"see `why {view.id}`", resource=view.id)
+        yield Check(_ID, State.UNKNOWN, message, Advice("see `why {}`", view.id), resource=view.id)
     for loss in (loss for loss in survival.losses if loss.nodes):
         if time.monotonic() < deadline:
             yield from _assess(context, survival, survival.outcome(loss), unfit)
@@ -100,8 +101,9 @@ def _assess(context: Context, survival: FaultSimulator, outcome: Outcome, unfit:
         unscored = (each.what for each in context.board.unpromotable if each.subject == tops[first].id)
         _, listed = find_current_nodes(context.cib, first) or ("", [])
         is_only_copy = listed == [node] and len(context.board.places(first)) > 1
-        outdated = [f"only {node} is listed as having the current data; see `why {first}`"] if is_only_copy else []
-        advice = next(chain(causes, unscored, outdated), f"`why {first}` shows what excludes the other nodes")
+        listing = Advice("only {} is listed as having the current data; see `why {}`", node, first)
+        outdated = [listing] if is_only_copy else []
+        advice = next(chain(causes, unscored, outdated), Advice("`why {}` shows what excludes the other nodes", first))
         advice = f"{node} cannot be fenced" if outcome.unfenced else advice
         yield Check(_ID, State.PROBLEM, message, advice, node, first)
 

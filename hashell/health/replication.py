@@ -14,6 +14,7 @@ from hashell.health.context import Context
 from hashell.health.results import Check, State
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
+from hashell.model.hints import Advice
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
@@ -32,7 +33,9 @@ def check_replication(context: Context) -> Iterator[Check]:
             yield Check("replication", State.UNKNOWN, f"cannot read the configuration's version on {node}", node=node)
             continue
         message = f"{node} has another version of the configuration ({version}) than this node"
-        advice = f"compare `configure show` on both, then restart the outdated one, as with `cluster restart {node}`"
+        advice = Advice(
+            "compare `configure show` on both, then restart the outdated one, as with `cluster restart {}`", node
+        )
         yield Check("replication", State.PROBLEM, message, advice, node)
 
 

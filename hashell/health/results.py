@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from hashell.model.hazards import Hazard
-from hashell.model.hints import commands_in
+from hashell.model.hints import Advice, Remedy
 
 #: What a check has examined if it judges only the configuration or the recorded status.
 CIB = ("CIB",)
@@ -37,10 +37,9 @@ class Check:
     id: str
     state: State
     message: str
-    advice: str = ""  #: with shell commands between backticks
+    advice: Advice | str = ""  #: a plain string suffices unless a remedy has a variable argument
     node: str = ""
     resource: str = ""
-    separator: str = "; "  #: joins message and advice in `text`
     examined: tuple[str, ...] = ()  #: the nodes, resources or sources for which an OK result holds
 
     def __post_init__(self) -> None:
@@ -50,7 +49,7 @@ class Check:
     @property
     def text(self) -> str:
         """Return the health check's message followed by its suggested remedy."""
-        return self.message + (self.separator + self.advice if self.advice else "")
+        return Advice(self.advice).after(self.message)
 
     @property
     def excludes_node(self) -> bool:
@@ -63,9 +62,9 @@ class Check:
         return _HAZARDS.get(self.id) if self.state is State.PROBLEM else None
 
     @property
-    def command(self) -> str:
-        """Return the first shell command in the health check's suggested remedy, or ""."""
-        return next(iter(commands_in(self.advice)), "")
+    def command(self) -> Remedy:
+        """Return the first remedy in the advice, or an empty one."""
+        return next(iter(Advice(self.advice).remedies), Remedy())
 
     def as_dict(self) -> dict[str, str]:
         """Return this health check result as a dictionary for JSON and XML output."""

@@ -31,6 +31,7 @@ from hashell.health.context import Context, Scope
 from hashell.health.requirements import is_about_cib_directory
 from hashell.health.results import Check, Report, State
 from hashell.model.diagnostics import HashellError
+from hashell.model.hints import Advice
 from hashell.model.secrets import list_secret_values, redact_configuration, redact_log_line
 from hashell.status.membership.diagnostics import translate_errors
 
@@ -99,7 +100,7 @@ def run_checks(context: Context, on_progress: Progress | None = None) -> Iterato
         return
     is_isolated = context.is_live and context.scope.peers and not context.board.have_quorum
     if is_isolated and (removed := detect_local_removal(dict(context.connection.environ()))) is not None:
-        yield Check("status-cluster", State.PROBLEM, removed.text(), removed.remedy(), separator=": ")
+        yield Check("status-cluster", State.PROBLEM, removed.text(), Advice(removed.remedy(), lead=": "))
         return
     secrets = list_secret_values(context.cib)
     for done, (id, check) in enumerate(_CHECKS.items()):
@@ -125,13 +126,15 @@ def _try_advice(context: Context, check: Check) -> Check:
     if check.id not in _CHANGING or not check.command:
         return check
     if (cost := context.adviser.assess(check.command, check.resource)) is None:
-        return replace(check, advice=f"`why {check.resource}` shows what holds it back" if check.resource else "")
-    return replace(check, advice=f"{check.advice}, which {cost}") if cost else check
+        advice = Advice("`why {}` shows what holds it back", check.resource)
+        return replace(check, advice=advice if check.resource else "")
+    return replace(check, advice=Advice(check.advice) + f", which {cost}") if cost else check
 
 
 def _redact(check: Check, secrets: set[str]) -> Check:
     """Return a result without passwords, which it may quote from an agent's output."""
-    return replace(check, message=redact_log_line(check.message, secrets), advice=redact_configuration(check.advice))
+    advice = Advice(check.advice).edit(redact_configuration)
+    return replace(check, message=redact_log_line(check.message, secrets), advice=advice)
 
 
 def _is_superseded(context: Context, check: Check) -> bool:

@@ -175,8 +175,8 @@ def _warn_of_absences(context: Context, names: list[str], thorough: bool) -> set
         membership = inspect_absent_nodes(source, membership)
     context.tell(*(Warned(message=each.explain()) for each in membership.absent if each.cause and each.node in names))
     if membership.is_blocked:
-        command, advice = ("help Quorum", "see {}") if excluded else membership.advise_on_wait()
-        context.tell(Warned(message=membership.describe_wait(), hint=advice.format(f"`{command}`")))
+        hint = "see `help Quorum`" if excluded else membership.advise_on_wait()
+        context.tell(Warned(message=membership.describe_wait(), hint=hint))
         _note_start_alone(context, membership)
     return {*excluded, *(each.node for each in membership.absent if each.is_running)}
 

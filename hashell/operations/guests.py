@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from hashell.client.connection import Connection
 from hashell.client.sources import LiveSource, Source
 from hashell.model.hazards import Hazard
+from hashell.model.hints import Advice
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
@@ -42,7 +43,7 @@ def find_unfit_targets(before: _Element, after: _Element, source: Source | None)
     for check in checks:
         if check.excludes_node and (check.resource, check.node) in moves:
             message = f"{check.message}, so its move will fail, and {check.resource} will be shut down or rebooted"
-            yield Risk(Harm.DATA_LOSS, message, f"before the move, {check.advice}", hazard=Hazard.UNFIT_TARGET)
+            yield Risk(Harm.DATA_LOSS, message, Advice("before the move, ") + check.advice, hazard=Hazard.UNFIT_TARGET)
         elif check.state is State.UNKNOWN:
             yield Risk(Harm.STOP, f"the target of a guest's move is unchecked: {check.message}")
 

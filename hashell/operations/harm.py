@@ -10,6 +10,7 @@ from hashell.client.diagnostics import CommandFailed, FreeTextDiagnostic, Note, 
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
+from hashell.model.hints import Advice
 
 
 class Harm(Enum):
@@ -32,7 +33,7 @@ class Risk(NamedTuple):
 
     harm: Harm
     message: str
-    hint: str = ""  #: the safe way
+    advice: Advice | str = ""  #: the safe way
     question: str = ""  #: for a prompt, if the message is not suitable
     warning: Diagnostic | None = None  #: the diagnostic that reports the risk, if it has a code of its own
     hazard: Hazard | None = None  #: if set, the change is refused unless the user accepts this
@@ -55,14 +56,14 @@ class Risk(NamedTuple):
         """Return the sentence that describes the risk in a prompt."""
         if self.hazard is None:
             return self.question or self.message
-        return f"Risk {self.hazard}: {self.message}" + (f" ({self.hint})" if self.hint else "")
+        return f"Risk {self.hazard}: {self.message}" + (f" ({self.advice})" if self.advice else "")
 
     def as_diagnostic(self) -> Diagnostic:
         if self.warning is not None:
             return self.warning
         if self.harm in (Harm.STALE_START, Harm.STOP):
             return Note(message=self.message)
-        return Warned(message=self.message, hint=self.hint)
+        return Warned(message=self.message, hint=self.advice)
 
 
 #: The risk of any change of the CIB in a partition without quorum.
@@ -93,7 +94,7 @@ def refuse_risks(risks: Iterable[Risk], argument: str) -> None:
     `argument` is what accepts a risk in the front end, with `{}` in place of its name.
     """
     errors = [
-        RiskNotAccepted(message=each.message, hint=each.hint, risk=str(hazard), argument=argument.format(hazard))
+        RiskNotAccepted(message=each.message, hint=each.advice, risk=str(hazard), argument=argument.format(hazard))
         for each in risks
         if (hazard := each.hazard)
     ]

@@ -43,7 +43,7 @@ class ReviewRequired(Warned):
 def _convert_risk(risk: Risk) -> Message:
     """Return the warning for a risk of a plan. A second start that the action exists to permit requires a review."""
     if risk.harm is Harm.DUPLICATE and risk.hazard is None:
-        risk = risk._replace(warning=ReviewRequired(message=risk.message, hint=risk.hint))
+        risk = risk._replace(warning=ReviewRequired(message=risk.message, hint=risk.advice))
     (message,) = convert_diagnostics([risk.as_diagnostic()])
     return replace(message, risk=str(risk.hazard or ""))
 

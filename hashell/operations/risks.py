@@ -22,6 +22,7 @@ from hashell.model.data_records import list_outdated
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.hazards import Hazard
+from hashell.model.hints import Advice, Remedy
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.start_alone import read_policy
@@ -144,7 +145,7 @@ def _find_deletion_effects(before: _Element, after: _Element) -> Iterator[Risk]:
             Harm.DEFERRED,
             f"{format_name_list(stops.stuck)} cannot be stopped before the deletion (unmanaged or blocked), "
             "and may keep running, or be stopped in the wrong order",
-            f"see `why {stops.stuck[0]}`",
+            Advice("see `why {}`", stops.stuck[0]),
         )
 
 
@@ -254,7 +255,7 @@ def find_maintenance_risks(before: _Element, after: _Element) -> Iterator[Risk]:
         yield Risk(
             Harm.OUTAGE,
             f"{' '.join(freed.fenced)} would be fenced{later}, as services were left running there {during}; "
-            f"run `{level} start {freed.fenced[0]}` first to avoid the fencing",
+            f"run `{Remedy(f'{level} start', freed.fenced[0])}` first to avoid the fencing",
         )
     if freed.doubled:
         yield Risk(
@@ -286,8 +287,8 @@ def find_address_risks(before: _Element, after: _Element, source: Source | None)
                 f"the resources on {node.name} would keep running at {node.address} and be started a second time: "
                 f"{host} is connected to it and runs Pacemaker, which does not stop them first"
             )
-            hint = f"before the change: `node standby {node.name}`; after it: `node online {node.name}`"
-            yield Risk(Harm.DUPLICATE, message, hint, hazard=Hazard.DOUBLE_START)
+            advice = Advice("before the change: `node standby {}`; after it: `node online {}`", node.name, node.name)
+            yield Risk(Harm.DUPLICATE, message, advice, hazard=Hazard.DOUBLE_START)
 
 
 def _runs_hashell(source: Source | None, node: str) -> bool:
@@ -349,7 +350,7 @@ def find_shutdown_locks(cib: _Element, nodes: Collection[str]) -> Iterator[Warne
         until = f"until the node is back, or for {limit}" if interval_ms(limit) else "until the node is back"
         yield Warned(
             message=f"because of shutdown-lock, {format_name_list(locked)} will stay down {until}",
-            hint=f"to move the resources instead, first run `node standby {' '.join(nodes)}`",
+            hint=Advice("to move the resources instead, first run {}", Remedy("node standby", *nodes)),
         )
 
 

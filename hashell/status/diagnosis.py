@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.hints import Advice, Remedy
 from hashell.model.values.dates import from_epoch
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import find_inactive
@@ -71,7 +72,7 @@ def _diagnose(cib: _Element, now: float, down: list[str]) -> Iterator[Problem]:
         for answer in map(adviser.advise, explain_blocked_stops(case, node)):
             main = _find_main(answer.causes, "")
             what = f"{answer.text}: {describe_chain([main])}"
-            yield Problem(what, *_phrase_advice(answer, main, node.name), "node", node.name, node.name)
+            yield Problem(what, _phrase_advice(answer, main, node.name), "node", node.name, node.name)
     traced = []
     for name in down[:_MAX_TRACED]:
         answers = list_answers(case, case.resource(name))
@@ -89,7 +90,7 @@ def _diagnose(cib: _Element, now: float, down: list[str]) -> Iterator[Problem]:
         state = "promoted on any node" if answer.question == "role" else "running"
         main = _find_main(advised.causes[: len(answer.causes)], name)
         what = f"{name} is not {state}: {describe_chain([main])}" + f" ({main.id})" * bool(main.id and main.because)
-        yield Problem(what, *_phrase_advice(advised, main, name), "resource", name, down=True, cause=main.id)
+        yield Problem(what, _phrase_advice(advised, main, name), "resource", name, down=True, cause=main.id)
 
 
 def _find_main(causes: Sequence[Cause], name: str) -> Cause:
@@ -104,8 +105,8 @@ def _find_main(causes: Sequence[Cause], name: str) -> Cause:
     return replace(main, because=(_find_main(main.because, name),)) if main.because else main
 
 
-def _phrase_advice(answer: Answer, main: Cause, subject: str) -> tuple[str, str]:
-    """Return the remedy for the stated cause of an answer, and the advice of a `Problem` that suggests it.
+def _phrase_advice(answer: Answer, main: Cause, subject: str) -> Advice:
+    """Return the advice that suggests the remedy for the stated cause of an answer.
 
     A remedy that gives something up or needs further steps is left to `why`, which has room to say so.
     """
@@ -113,9 +114,10 @@ def _phrase_advice(answer: Answer, main: Cause, subject: str) -> tuple[str, str]
 
     best = next((cause for cause in walk([main]) if cause.remedy), None)
     if best is None or any(cause.kind == "next" for cause in answer.causes):
-        return f"why {subject}", "; {} shows what would help"
-    if best.remedy.startswith(("why ", "history ")):
-        return best.remedy, "; {} shows details"
+        return Advice("`why {}` shows what would help", subject)
+    remedy = Remedy(best.remedy)
+    if remedy.is_any("why", "history"):
+        return Advice("{} shows details", remedy)
     if best.first or best.failed:
-        return best.remedy, f"; {best.first or 'fix the cause'}, then run {{}}"
-    return best.remedy, "; if that value is wrong, run {}" if best.kind == "attribute" else "; {} resolves that"
+        return Advice("{}, then run {}", Advice(best.first or "fix the cause"), remedy)
+    return Advice("if that value is wrong, run {}" if best.kind == "attribute" else "{} resolves that", remedy)

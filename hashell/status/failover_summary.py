@@ -92,9 +92,8 @@ class Takeover:
             more = f" plus the start time of {' '.join(self.untimed)}" if self.untimed else ""
             return f"is unavailable for about {seconds:.1f} s{more} when its node is lost (lease)"
         if self.obstacle is None:
-            helps = lease.advice().format(f"`{lease.remedy()}`") if lease.remedy() else ""
             what = "this node's virtual IPs are blocked" if lease.state == "muted" else "nodes have no lease"
-            reasons = [f"because {what}: {lease.reason}", helps]
+            reasons = [f"because {what}: {lease.reason}", lease.advise()]
         else:
             names = {"id": self.obstacle.id}
             reasons = [

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.hints import Remedy
 from hashell.stack.pengine import INF, health_score
 
 if TYPE_CHECKING:
@@ -21,12 +22,12 @@ def worst_health(node: Node) -> str:
     return next((name for name, value in values.items() if value.lower() == "red"), next(iter(values), ""))
 
 
-def describe_health(ws: WorkingSet, node: Node) -> tuple[str, str]:
-    """Return the node's health attributes as text, and the command that deletes the worst one (or "")."""
+def describe_health(ws: WorkingSet, node: Node) -> tuple[str, Remedy]:
+    """Return the node's health attributes as text, and the command that deletes the worst one, if any."""
     values = {name: value for name, value in node.attrs.items() if name.startswith("#health")}
-    worst, remedy = worst_health(node), ""
+    worst, remedy = worst_health(node), Remedy()
     for place, level in (("configuration/nodes/node", "attribute"), ("status/node_state", "status-attr")):
         for element in ws.cib.iterfind(place) if worst else ():
             if element.get("uname") == node.name and any(pair.get("name") == worst for pair in element.iter("nvpair")):
-                remedy = f"node {level} {node.name} delete '{worst}'"
+                remedy = Remedy(f"node {level}", node.name, "delete", worst)
     return ", ".join(f"{name}={value}" for name, value in values.items()), remedy

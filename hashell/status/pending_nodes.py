@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
+from hashell.model.hints import Remedy
 from hashell.model.values.scalars import integer_of
 from hashell.status.time_formats import format_clock
 
@@ -21,7 +22,7 @@ class MissingController:
 
     text: str
     deadline: str
-    remedy: str
+    remedy: Remedy
     is_overdue: bool
     repair: str = ""  #: replaces the advice to restart the cluster services, where that is unsafe
 
@@ -37,7 +38,7 @@ def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | N
         text = f"{node.name} is pending: its controller has exited, so its resources run unmonitored"
         repair = f"repair or power off {node.name}; restarting only its cluster services can start resources twice"
         deadline = "there is no deadline, because fencing is disabled"
-        return MissingController(text, deadline, "", is_overdue=True, repair=repair)
+        return MissingController(text, deadline, Remedy(), is_overdue=True, repair=repair)
     since = integer_of(state, "in_ccm") or 0  # older feature sets record only "true"
     if not ws.node_pending_ms:
         deadline = "there is no deadline, because node-pending-timeout is 0"
@@ -53,6 +54,6 @@ def find_missing_controller(ws: WorkingSet, node: Node) -> MissingController | N
     return MissingController(
         f"{node.name} is pending: it is a member, but its controller has not joined",
         deadline,
-        f"node fence {node.name}" if ws.quorate else "",
+        Remedy("node fence", node.name) if ws.quorate else Remedy(),
         is_overdue=0 < since <= ws.now_s() - _GRACE,
     )

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from hashell.client.sources import LiveSource
 from hashell.model.events import Event
+from hashell.model.hints import Advice
 from hashell.model.secrets import list_secret_values, redact_command, redact_log_line
 from hashell.status.dashboard.notices import attribute_to_author, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
@@ -88,7 +89,7 @@ class ClusterView:
         )
         if shot.is_reduced:
             what = "another release runs on that host: storage problems, faults and waits are not shown"
-            self._notices.append(Problem(what, "status", "; run {} there to see them", severe=False, notice=True))
+            self._notices.append(Problem(what, Advice("run `status` there to see them"), severe=False, notice=True))
 
     def events(self) -> list[Event]:
         """Return the cluster events to display: those observed live, or those in a past or simulated state's CIB."""

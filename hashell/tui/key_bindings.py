@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from hashell.lightclass import dataclass, replace
-from hashell.model.hints import translate_commands
+from hashell.model.hints import Advice, Remedy
 
 # Actions that edit the configuration.
 _EDITOR_ACTIONS = ("edit", "add", "review")
@@ -177,7 +177,8 @@ def find_key_hint(command: str, ways: Mapping[str, str]) -> str:
     `ways` maps command prefixes to such texts. A `{}` in a prefix matches any word, which is then inserted into the
     text.
     """
-    words = command.removeprefix("hashell ").split()
+    words = Remedy(command).words
+    words = words[1:] if words[:1] == ("hashell",) else words
     for begins, way in ways.items():
         pairs = list(zip(begins.split(), words))
         if len(pairs) == len(begins.split()) and all(name in ("{}", word) for name, word in pairs):
@@ -225,7 +226,7 @@ def with_key(command: str) -> str:
 
 def replace_commands_with_keys(text: str) -> str:
     """Replace the hashell commands suggested in `text` with the UI's keyboard shortcuts, where they exist."""
-    return translate_commands(text, lambda command: find_key_hint(command, _KEY_HINTS) or f"`{command}`")
+    return Advice(text).render(lambda command: find_key_hint(command, _KEY_HINTS) or f"`{command}`")
 
 
 def help_lines(commands: Sequence[Command] = COMMANDS) -> list[str]:

@@ -60,7 +60,7 @@ def test_a_new_address_is_a_risk_if_pacemaker_holds_the_connection(
     after.xpath("//nvpair[@name='server']")[0].set("value", "10.0.0.20")
     monkeypatch.setattr("hashell.operations.risks._runs_hashell", lambda _, host: runs_hashell and host == "n1")
     risks = [risk for risk in find_risks(before, after, None) if risk.harm is Harm.DUPLICATE]
-    assert [("10.0.0.9" in risk.message, "node standby r1" in risk.hint) for risk in risks] == [(True, True)] * (
+    assert [("10.0.0.9" in risk.message, "node standby r1" in risk.advice) for risk in risks] == [(True, True)] * (
         not runs_hashell
     )
     assert len(describe_risks(before, after, None)) == len(risks), "the monitor's editor shows it too"

@@ -99,7 +99,7 @@ def problems() -> list[Problem]:
 
 @pytest.mark.parametrize("problem", problems(), ids=lambda problem: problem.what[:40])
 def test_every_problem_names_a_valid_command(problem: Problem) -> None:
-    assert "{}" in problem.advice and f"`{problem.remedy}`" in problem.text
+    assert problem.remedy and f"`{problem.remedy}`" in problem.text
     check(problem.remedy)
 
 
@@ -116,11 +116,11 @@ def test_every_problem_names_a_valid_command(problem: Problem) -> None:
     ],
 )
 def test_missing_lease_names_a_valid_command(against: str) -> None:
-    check(LeaseView("held").under(cib(against, on_first=history("web")), "n1").remedy())
+    check(LeaseView("held").under(cib(against, on_first=history("web")), "n1").advise().remedy)
 
 
 def test_blocked_node_names_a_valid_command() -> None:
-    check(LeaseView("muted").remedy())
+    check(LeaseView("muted").advise().remedy)
 
 
 def check(command: str) -> None:

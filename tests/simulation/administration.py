@@ -16,7 +16,7 @@ from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.operations.harm import Harm
 from hashell.stack.wire.cib import messages
-from hashell.status.why.remedies import Remedy, parse_remedy
+from hashell.status.why.remedies import Effect, find_effect
 from tests.simulation.choices import step
 from tests.simulation.operations import Operator, heed
 from tests.simulation.script import COMBINED, EXPORT_METHODS
@@ -92,7 +92,7 @@ class Administrator(Operator):
         status = yield from terminal.type("status")
         why = yield from terminal.type(f"why {subject} --output-as=json")
         suggested = dict.fromkeys([*re.findall(r'"remedy": ?"([^"]+)"', why), *commands_in(status)])
-        lines = [line for line in suggested if parse_remedy(line)[0] != Remedy()]  # The others only show something.
+        lines = [line for line in suggested if find_effect(line)[0] != Effect()]  # The others only show something.
         # The model of the remote node runs only its job.
         lines = [line for line in lines if line != "configure delete only-job"]
         self._cluster.note(f"ADVICE {lines}")

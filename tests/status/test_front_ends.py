@@ -25,6 +25,7 @@ from hashell.client.cluster import Cluster
 from hashell.client.live_cluster import LiveCluster
 from hashell.client.sources import LiveSource
 from hashell.exporter.collector import ClusterCollector
+from hashell.model.hints import Advice
 from hashell.server.console.overview import build_overview
 from hashell.server.watcher import Watcher
 from hashell.settings import NodeSettings
@@ -43,7 +44,7 @@ from hashell.tui.data_sources.ssh import SshSnapshotSource
 from tests.status.troubles import NOW, TROUBLES, Trouble
 
 Serve = Callable[[Trouble], LiveSource]
-FAILED_CHECK = Problem("the clocks differ", "cluster health", "; {} checks again", severe=False)
+FAILED_CHECK = Problem("the clocks differ", Advice("`cluster health` checks again"), severe=False)
 
 
 class FakeCluster(Cluster):

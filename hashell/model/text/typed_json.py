@@ -56,6 +56,9 @@ def _restore(kind: Any, value: Any, deferred: tuple[type, ...]) -> Any:
         return build(**{name: _restore(hints[name], item, deferred) for name, item in value.items() if name in hints})
     if issubclass(kind, Enum):
         return kind(value)
+    if issubclass(kind, str):
+        _require(str, value)
+        return kind(value)
     _require((int, float) if kind is float else kind, value)
     return value
 

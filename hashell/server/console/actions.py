@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from hashell.model.hints import Remedy
 from hashell.operations.actions import DECLARATIONS
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
 from hashell.status.dashboard.snapshot import TicketView
@@ -206,12 +207,12 @@ class Menus:
             and offer.applies(subject, self._board)
         ]
 
-    def parse_remedy(self, command: str) -> dict[str, str] | None:
-        """Convert a suggested command, such as `resource cleanup db`, into an action with exactly the same effect.
+    def find_action(self, remedy: Remedy) -> dict[str, str] | None:
+        """Return the menus' action that has exactly the same effect as a remedy.
 
         Return None if there is none. Fencing, a deletion and a rollback are never offered as a remedy.
         """
-        words = command.split()
+        words = remedy.words
         if any(word.startswith("-") or "=" in word for word in words):
             return None
         match words:

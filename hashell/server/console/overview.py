@@ -14,7 +14,6 @@ from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
-from hashell.model.hints import commands_in
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.values.ids import base_name
 from hashell.server.console.actions import Menus
@@ -88,19 +87,18 @@ def _describe_problem(problem: Problem, menus: Menus) -> dict[str, Any]:
 
     If the advice suggests the command `why NAME`, the key `explain` holds that name.
     """
-    advice = problem.text.removeprefix(problem.what).lstrip(":;,. ")
-    commands = [command.split() for command in commands_in(advice) if not problem.notice]
+    commands = [remedy.words for remedy in problem.advice.remedies if not problem.notice]
     return {
         "key": "/".join(problem_identity(problem)),
         "tone": _rate_problem(problem),
         "text": problem.what,
-        "advice": advice,
+        "advice": problem.advice,
         "explain": next((words[1] for words in commands if len(words) == 2 and words[0] == "why"), ""),
         "kind": problem.kind,
         "subject": problem.subject,
         "since": problem.since,
         "last": problem.last,
-        "action": menus.parse_remedy(problem.remedy),
+        "action": menus.find_action(problem.remedy),
     }
 
 

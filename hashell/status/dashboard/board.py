@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field
+from hashell.model.hints import Remedy
 from hashell.model.result_codes import OcfCode, describe_exit_code
 from hashell.model.rolling_markers import RollingMarker
 from hashell.status.membership.absent_nodes import Membership
@@ -66,7 +67,7 @@ class NodeView:
     maintenance: bool = False  # set even if `state` shows something more urgent
     shutdown: bool = False  # it has requested its shutdown
     health_issues: str = ""  # the health attributes that ban resources from the node
-    health_remedy: str = ""  # the command that deletes the worst of them
+    health_remedy: Remedy = Remedy()  # the command that deletes the worst of them
     stops_before_join: tuple[str, ...] = ()  # lease-blocked resources that it must stop before rejoining
     missing_controller: MissingController | None = None
 
@@ -82,13 +83,13 @@ class NodeView:
         """
         return self.kind != "remote" or self.left
 
-    def start_command(self) -> str:
-        """Return the command that brings this offline node back, or "" for a guest node."""
+    def start_command(self) -> Remedy:
+        """Return the command that brings this offline node back, or none for a guest node."""
         if self.kind == "guest":
-            return ""
+            return Remedy()
         if self.kind == "remote":
-            return f"resource {'start' if self.left else 'refresh'} {self.name}"
-        return f"cluster start {self.name}"
+            return Remedy(f"resource {'start' if self.left else 'refresh'}", self.name)
+        return Remedy("cluster start", self.name)
 
 
 @dataclass(frozen=True)

@@ -18,6 +18,7 @@ from hashell.model.cib.hidden_parts import Hidden, read_hidden
 from hashell.model.cib.version import CibVersion
 from hashell.model.data_records import is_recorded_ban
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
+from hashell.model.hints import Remedy
 from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.operation.unfinished import add_pending_entries, find_stops_delaying_join
 from hashell.model.options.cluster import NEWER_NAMES, ignores_newer_names
@@ -308,7 +309,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
     connection = node.remote
     launcher = connection.launcher if connection is not None else None
     host, since = find_connection_attempt(working_set, node)
-    ill, cure = describe_health(working_set, node) if is_banned_by_health(working_set, node) else ("", "")
+    ill, cure = describe_health(working_set, node) if is_banned_by_health(working_set, node) else ("", Remedy())
     return NodeView(
         node.name,
         node.id,

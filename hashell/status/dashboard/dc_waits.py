@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from hashell.model.hints import Advice
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem, abbreviate_names
@@ -35,9 +36,11 @@ def report_missing_controllers(board: Board, *, overdue: bool) -> Iterator[Probl
         if missing is None or missing.is_overdue != overdue or node.stops_before_join or name in reported:
             continue
         what = f"{missing.text}, which can block starts and promotions ({missing.deadline})"
-        advice = "; if this lasts, " + (missing.repair or f"restart the cluster services on {name}")
-        advice += " or fence it with {}" if missing.remedy else " ({} shows details)"
-        yield Problem(what, missing.remedy or f"why {name}", advice, "node", name, name, state=PENDING)
+        repair = missing.repair or f"restart the cluster services on {name}"
+        advice = Advice("if this lasts, {} (`why {}` shows details)", repair, name)
+        if missing.remedy:
+            advice = Advice("if this lasts, {} or fence it with {}", repair, missing.remedy)
+        yield Problem(what, advice, "node", name, name, state=PENDING)
 
 
 def _to_problem(wait: Wait) -> Problem:
@@ -47,14 +50,13 @@ def _to_problem(wait: Wait) -> Problem:
     elif wait.blocks_all:
         text = f"no new transition can start: {text}"
     if not wait.nodes:
-        return Problem(text, "history log", "; {} shows the logs")
+        return Problem(text, Advice("`history log` shows the logs"))
     node = wait.nodes[0]
     if wait.reason == WaitReason.PENDING_NODE and wait.expiry == Expiry.ALERT:
-        advice = (
-            "; repair its controller or fence it with {} (with fencing enabled, node-pending-timeout does that"
-            " automatically)"
-        )
-        return Problem(text, f"node fence {node}", advice, "node", node, node)
+        automatic = "with fencing enabled, node-pending-timeout does that automatically"
+        advice = Advice("repair its controller or fence it with `node fence {}` ({})", node, automatic)
+        return Problem(text, advice, "node", node, node)
     if wait.reason == WaitReason.REFUSAL and is_overdue(wait):
-        return Problem(text, f"node fence {node}", "; restart its controller or fence it with {}", "node", node, node)
-    return Problem(text, f"why {node}", "; {} shows details", "node", node, node)
+        advice = Advice("restart its controller or fence it with `node fence {}`", node)
+        return Problem(text, advice, "node", node, node)
+    return Problem(text, Advice("`why {}` shows details", node), "node", node, node)

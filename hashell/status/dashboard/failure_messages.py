@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from hashell.model.hints import Advice, Remedy
 from hashell.model.operation.duplicates import Duplicate
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board import Board, FailureView, failure_text
 from hashell.status.dashboard.problem import Problem
 from hashell.status.time_formats import format_span
 
-CLEANUP = "; fix the cause, then run {}"
+CLEANUP = "fix the cause, then run {}"
 CHECK_DATA = "check its data, and what starts it outside the cluster (such as an enabled unit)"
 
 
@@ -20,8 +21,8 @@ def describe_duplicate(record: Duplicate) -> Problem:
     what = f"{name} was active on {nodes} at the same time, which may have damaged its data"
     if record.is_outdated_primary:
         what = f"{name} was found promoted on {nodes} with outdated data; any writes that it took there are lost"
-    remedy, advice = f"resource cleanup {base_name(name)}", f"; {CHECK_DATA}, then run {{}}"
-    return Problem(what, remedy, advice, "resource", base_name(name), severe=False, last=record.when)
+    advice = Advice("{}, then run `resource cleanup {}`", CHECK_DATA, base_name(name))
+    return Problem(what, advice, "resource", base_name(name), severe=False, last=record.when)
 
 
 def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:
@@ -35,8 +36,8 @@ def group_failure_problems(board: Board, names: set[str]) -> Iterator[Problem]:
         since, last = failure_times(failures)
         frequency = describe_frequency(failures) if last else ""
         what = failure_text(operation, name, " ".join(nodes), result, reason, frequency)
-        remedy, advice = f"resource cleanup {name}", advise_on_failure(failures[0])
-        yield Problem(what, remedy, advice, "resource", name, nodes[0], since, severe=False, last=last)
+        advice = advise_on_failure(name, failures[0])
+        yield Problem(what, advice, "resource", name, nodes[0], since, severe=False, last=last)
 
 
 def describe_frequency(failures: Sequence[FailureView]) -> str:
@@ -53,17 +54,18 @@ def describe_frequency(failures: Sequence[FailureView]) -> str:
     return f" {count} times" if count > 1 else ""
 
 
-def advise_on_failure(failure: FailureView | None) -> str:
-    """Return advice for a failure: which log to read, then whether to clean up or correct a parameter."""
+def advise_on_failure(name: str, failure: FailureView | None) -> Advice:
+    """Return advice for a failed resource: which log to read, then whether to clean up or correct a parameter."""
+    cleanup = Remedy("resource cleanup", name)
     if failure is None:
-        return CLEANUP
-    name, read = base_name(failure.resource), ""
+        return Advice(CLEANUP, cleanup)
+    steps = Advice(f"{failure.hint}; " * bool(failure.hint))
     if failure.log and failure.log not in failure.reason:
-        read = f"; its log: {failure.log}"
+        steps += Advice("its log: {}; ", failure.log)
     elif not failure.reason:
-        read = f"; `history resource {name}` shows what was logged"
-    edit = f"; use `configure edit {name}` if its parameter {failure.parameter} is wrong" * bool(failure.parameter)
-    return f"; {failure.hint}" * bool(failure.hint) + read + CLEANUP + edit
+        steps += Advice("`history resource {}` shows what was logged; ", name)
+    edit = Advice("; use `configure edit {}` if its parameter {} is wrong", name, failure.parameter)
+    return Advice("{}" + CLEANUP, steps, cleanup) + (edit if failure.parameter else "")
 
 
 def failure_times(failures: list[FailureView]) -> tuple[int, int]:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
+from hashell.model.hints import Advice
 from hashell.model.operation.failure_records import read_output, read_reason, read_result
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.query import CibQuery
@@ -126,7 +127,9 @@ def _interpret(ws: WorkingSet, entry: etree._Element) -> str:
     name, action = base_name(entry.get("rsc_id", "")), entry.get("operation", "")
     if integer_of(entry, "op-status") == ExecStatus.TIMEOUT:
         limit = readable_interval(Timeouts(ws.cib, ws.now).of(name, action, integer_of(entry, "interval")))
-        advice = f"raising it with `configure edit {name}` helps only if the {action} is slow rather than stuck"
+        advice = Advice(
+            "raising it with `configure edit {}` helps only if the {} is slow rather than stuck", name, action
+        )
         return f"its configured {action} timeout is {limit}: {advice}"
     return ""
 

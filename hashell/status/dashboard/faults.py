@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.model.faults import FaultId
+from hashell.model.hints import Advice, Remedy
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
 
@@ -32,6 +33,7 @@ def describe_faults(board: Board, *, notices: bool) -> Iterator[Problem]:
         if kind in _OF_FENCED_NODE and (node not in offline or off[node] is not fault):
             continue
         if kind.is_notice == notices:
-            summary, command = (text.format(node=node, subject=fault.subject) for text in (kind.summary, kind.command))
-            what = f"{summary}: {fault.message}"
-            yield Problem(what, command, f"; {kind.advice}", "node", node, node, fault.since, severe=False)
+            names = {"node": node, "subject": fault.subject}
+            what = f"{kind.summary.format_map(names)}: {fault.message}"
+            remedy = Remedy("", *(word.format_map(names) for word in kind.command.split()))
+            yield Problem(what, Advice(kind.advice, remedy), "node", node, node, fault.since, severe=False)

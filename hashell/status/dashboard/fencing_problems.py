@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from hashell.client.fencing.gaps import FENCING_GAP_EFFECT, FencingGap, group_by_gap
 from hashell.lightclass import replace
+from hashell.model.hints import Advice, Remedy
 from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.values.ids import base_name
@@ -15,8 +16,8 @@ from hashell.status.dashboard.failure_messages import group_failure_problems
 from hashell.status.dashboard.problem import Problem, abbreviate_names
 from hashell.status.dc_waits import describe_fencing_retries, describe_postponement, find_postponed_fencing
 
-_WHERE = "; {} shows the constraints that ban the device from the other nodes"
-RING = "; {} shows whether the nodes reach each other"
+_WHERE = "`resource constraints {}` shows the constraints that ban the device from the other nodes"
+RING = Advice("`corosync status` shows whether the nodes reach each other")
 STARTING = "no node has joined yet: the cluster is starting; with quorum, it fences nodes that do not join in time"
 
 
@@ -28,8 +29,8 @@ def report_fencing_disabled(board: Board) -> Problem:
     """
     what = "fencing is disabled: a lost node's resources may run twice and corrupt data, or not be recovered"
     if any(is_fence_agent(resource.agent) for resource in board.resources):
-        return Problem(what, "configure property stonith-enabled=true", "; {} enables fencing", severe=False)
-    return Problem(what, "help Fencing", "; {} explains how to set it up", severe=False)
+        return Problem(what, Advice("`configure property stonith-enabled=true` enables fencing"), severe=False)
+    return Problem(what, Advice("`help Fencing` explains how to set it up"), severe=False)
 
 
 def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
@@ -47,25 +48,21 @@ def report_unfenceable_nodes(board: Board) -> Iterator[Problem]:
                 f"no fencing device covers {abbreviate_names(names)}: if the node is lost, its resources may never "
                 "fail over"
             )
-            yield Problem(what, "help Fencing", "; {} explains how to set up fencing")
+            yield Problem(what, Advice("`help Fencing` explains how to set up fencing"))
         elif gap.barred:
             what = f"{abbreviate_names(names)} cannot be fenced, as {gap}: {FENCING_GAP_EFFECT}"
-            yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
+            yield Problem(what, Advice(_WHERE, device), "resource", device)
         else:
             what = f"{gap}, and no other device can fence {abbreviate_names(names)}: {FENCING_GAP_EFFECT}"
             since = next((r.disabled_at for r in board.resources if r.id == device), 0)
-            yield Problem(
-                what, f"resource start {device}", "; {} re-enables the device", "resource", device, since=since
-            )
+            advice = Advice("`resource start {}` re-enables the device", device)
+            yield Problem(what, advice, "resource", device, since=since)
     yield from report_failed_devices(board)
 
 
 def _describe_cause(gap: FencingGap, nodes: list[str]) -> Problem:
-    return Problem(
-        f"{abbreviate_names(nodes)} cannot be fenced, as {gap}: {FENCING_GAP_EFFECT}",
-        "help Fencing",
-        "; {} explains how to set up fencing",
-    )
+    what = f"{abbreviate_names(nodes)} cannot be fenced, as {gap}: {FENCING_GAP_EFFECT}"
+    return Problem(what, Advice("`help Fencing` explains how to set up fencing"))
 
 
 def report_failed_devices(board: Board) -> Iterator[Problem]:
@@ -82,8 +79,8 @@ def report_failed_devices(board: Board) -> Iterator[Problem]:
             f"fencing of {abbreviate_names(names)} may fail, as {device} is not running ({why}); in that case, "
             f"{FENCING_GAP_EFFECT}"
         )
-        advice = f"; check its address and credentials with {{}}, then retry with `resource cleanup {device}`"
-        yield Problem(what, f"configure edit {device}", advice, "resource", device)
+        steps = "check its address and credentials with `configure edit {}`, then retry with `resource cleanup {}`"
+        yield Problem(what, Advice(steps, device, device), "resource", device)
 
 
 def find_postponements(board: Board) -> dict[str, Wait]:
@@ -104,8 +101,8 @@ def _report_postponement(board: Board, name: str, wait: Wait) -> Problem:
     if failed := _find_failed_devices(board).get(name):
         what += "; its fence device {} is not running ({})".format(*failed)
     what += _describe_waiting(board, name, lost=True) + _describe_recovered(board, name)
-    advice = "; {} ends the wait and fences it now"
-    return Problem(what, f"node fence {name}", advice, "node", name, name, has_countdown=True)
+    advice = Advice("`node fence {}` ends the wait and fences it now", name)
+    return Problem(what, advice, "node", name, name, has_countdown=True)
 
 
 def report_pending_fencing(board: Board) -> Iterator[Problem]:
@@ -116,7 +113,7 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
     unclean = [node.name for node in board.nodes if node.state == "UNCLEAN"]
     nobody = unclean and all(node.name in unclean for node in board.nodes if node.kind == "member")
     if nobody and board.have_quorum and not (board.dc or pending):
-        yield Problem(STARTING, "corosync status", RING)
+        yield Problem(STARTING, RING)
         faulty = {name: gap for name, gap in board.unfenced if gap.cause and name in unclean}
         yield from (_describe_cause(gap, names) for gap, names in group_by_gap(faulty).items())
         return
@@ -145,49 +142,40 @@ def report_pending_fencing(board: Board) -> Iterator[Problem]:
         if gap is not None and bare:
             cause = gap.cause or "no fencing device covers it"
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
-        remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
+        confirm = Advice("make sure that it is powered off, then run `node clearstate {}`", name)
+        advice = Advice("{}{}", condition, confirm)
         if name in describe_fencing_retries(board.waits):
-            advice = "; repair fencing and wait for the retry, or make sure that it is powered off, then run {}"
+            advice = Advice("repair fencing and wait for the retry, or {}", confirm)
         if ended is not None and ended.reason == LEFT_RUNNING:
-            remedy = f"cluster start {name}"
-            advice = f"; {{}} lets it rejoin, or make sure that it is powered off, then run `node clearstate {name}`"
+            advice = Advice("{} lets it rejoin, or {}", Remedy("cluster start", name), confirm)
         if name not in unclean:  # there is no unclean state to clear
-            remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
+            advice = Advice("its fence device may still power-cycle it: `history node {}` shows why", name)
         if not (board.have_quorum and board.dc):  # the other partition may be healthy
-            remedy, advice = "corosync status", RING
+            advice = RING
         if board.no_device and board.have_quorum:  # even manual confirmation would not allow recovery
-            what, remedy, advice = "there is no fencing device", "help Fencing", "; {} explains how to set one up"
+            what, advice = "there is no fencing device", Advice("`help Fencing` explains how to set one up")
         if gap is not None and gap.device and not gap.barred:
             what += f"; in addition, its fence device {gap}" if lacks_quorum else f", as {gap}"
-            remedy = f"resource start {gap.device}"
-            advice = "; {} re-enables the device" if lacks_quorum else "; {} lets fencing proceed"
+            effect = "re-enables the device" if lacks_quorum else "lets fencing proceed"
+            advice = Advice("`resource start {}` {}", gap.device, effect)
         elif gap is not None and gap.barred and board.have_quorum:
-            what, remedy = f"it cannot be fenced, as {gap}", f"resource constraints {gap.device}"
-            confirm = f"; or make sure that {name} is powered off, then run `node clearstate {name}`"
-            advice = _WHERE + confirm * (name in unclean)
+            what, advice = f"it cannot be fenced, as {gap}", Advice(_WHERE, gap.device)
+            if name in unclean:
+                advice += Advice("; or make sure that {} is powered off, then run `node clearstate {}`", name, name)
         elif failed := _find_failed_devices(board).get(name):
             device, why = failed
             what += f", and its fence device {device} is not running ({why})"
-            # A power failure also takes down the node's management controller.
-            dead = f"; if you have verified that {name} itself has no power, run `node clearstate {name}`"
-            remedy, advice = (
-                f"configure edit {device}",
-                "; check the device's parameters with {}" + dead * (name in unclean),
-            )
+            advice = Advice("check the device's parameters with `configure edit {}`", device)
+            if name in unclean:  # a power failure also takes down the node's management controller
+                dead = "; if you have verified that {} itself has no power, run `node clearstate {}`"
+                advice += Advice(dead, name, name)
         if board.maintenance and board.have_quorum and event is None and not bare:
             what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
-            remedy, advice = "maintenance off", "; {} ends maintenance"
+            advice = Advice("`maintenance off` ends maintenance")
         if (has_failed or gap is not None) and event is None and board.membership.can_unblock:
             advice += f"; if you have verified that {name} is powered off, run `cluster unblock --confirm-down`"
-        yield Problem(
-            state + what + _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name),
-            remedy,
-            advice,
-            "node",
-            name,
-            name,
-            event.when if event else 0,
-        )
+        what += _describe_waiting(board, name, lost=name in unclean) + _describe_recovered(board, name)
+        yield Problem(state + what, advice, "node", name, name, event.when if event else 0)
 
 
 def _find_failed_devices(board: Board) -> dict[str, tuple[str, str]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from hashell.lightclass import replace
+from hashell.model.hints import Advice, Remedy
 from hashell.model.query.agent import read_agent
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
@@ -97,12 +98,12 @@ def find_unscored_replicas(ws: WorkingSet) -> Iterator[Problem]:
         if all(value < 0 for _, value in scores) and not ws.cib.xpath(_ROLE_LOCATIONS, id=top.id):
             nodes = abbreviate_names(sorted(node.name for node in replicas))
             what = f"no replica of {top.id} can be promoted: its promotion score is missing or negative on {nodes}"
-            yield Problem(what, f"why {top.id}", "; check their replication, and see {}", "resource", top.id)
+            yield Problem(what, Advice("check their replication, and see `why {}`", top.id), "resource", top.id)
         for name in sorted(name for name, value in scores if value < 0) if has_holds(top) else ():
             what = f"{top.id} on {name} does not follow the primary, so it cannot be promoted"
-            standby = f"`node standby {name}` (which moves all resources off that node)"
-            advice = f"; if it does not catch up, run {standby}, {{}} and `node online {name}`"
-            yield Problem(what, f"resource rebuild {top.id} {name}", advice, "resource", top.id, name)
+            standby = "if it does not catch up, run `node standby {}` (which moves all resources off that node)"
+            advice = Advice(standby + ", {} and `node online {}`", name, Remedy("resource rebuild", top.id, name), name)
+            yield Problem(what, advice, "resource", top.id, name)
 
 
 def with_failed_instances(board: Board, ws: WorkingSet) -> Board:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.hints import Advice, Remedy
 from hashell.model.values.ids import base_name
 from hashell.model.workloads.holds import is_hold
 from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause
@@ -25,15 +26,15 @@ def explain_absences(membership: Membership, problems: Sequence[Problem], no_quo
     value that identifies the lost-quorum problem, which is reworded to take the absent nodes into account.
     """
     known = [each for each in membership.absent if each.cause]
-    futile = {f"cluster start {each.node}" for each in known}
+    futile = {Remedy("cluster start", each.node) for each in known}
     result = [Problem(*each.describe(), "node", each.node, each.node) for each in known]
     if membership.is_blocked and not any(problem.state == no_quorum for problem in problems):
         # Until a DC is elected, the CIB still claims the quorum that it had before the outage.
-        problems = [Problem("", "", "", state=no_quorum), *(each for each in problems if each.what != STARTING)]
+        problems = [Problem("", Advice(), state=no_quorum), *(each for each in problems if each.what != STARTING)]
     if membership.voter_error is not None:
         voter, error = membership.voter_error
         what = f"voter {voter} cannot store the CIB's term, so no node can commit or promote without its peer: {error}"
-        result.append(Problem(what, "status", "; repair its disk, then check with {}", "node", voter, voter))
+        result.append(Problem(what, Advice("repair its disk, then check with `status`"), "node", voter, voter))
     for problem in problems:
         if problem.state == no_quorum:
             result.append(_explain_quorum(membership, problem))
@@ -45,9 +46,8 @@ def explain_absences(membership: Membership, problems: Sequence[Problem], no_quo
 def _explain_quorum(membership: Membership, problem: Problem) -> Problem:
     if not membership.is_blocked and not any(each.is_running for each in membership.absent):
         return problem
-    remedy, advice = membership.advise_on_wait()
     what = membership.describe_wait() if membership.is_blocked else problem.what
-    return replace(problem, what=what, remedy=remedy, advice=f"; {advice}")
+    return replace(problem, what=what, advice=membership.advise_on_wait())
 
 
 def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
@@ -65,7 +65,7 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
         top = tops.get(name)
         if top is not None and is_hold(failure.reason):
             what = f"{name} has crashed on {node}, and {describe_hold(ws, top)}"
-            yield Problem(what, f"why {top.id}", "; {} shows details", "resource", top.id, node, severe=False)
+            yield Problem(what, Advice("`why {}` shows details", top.id), "resource", top.id, node, severe=False)
             continue
         if name not in active and all((name, member) in refusals for member in members):
             continue  # reported as not running, with the same failures
@@ -73,8 +73,8 @@ def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
             effect = f"{top.id} lacks an instance" if node in missing.get(top, ()) else "it cannot fail over there"
             reason = f": {failure.reason}" if failure.reason else ""
             what = f"{name} cannot run on {node}, so {effect} ({failure.result}){reason}"
-            remedy, advice = f"resource refresh {name} {node}", "; fix the cause, then run {}"
+            advice = Advice("fix the cause, then run `resource refresh {} {}`", name, node)
             if cause := find_rebuild_cause(failure.reason):
                 what = f"{name} needs a rebuild on {node}, so {effect}: {cause}"
-                remedy, advice = f"resource rebuild {name} {node}", "; {} copies the primary and keeps the old data"
-            yield Problem(what, remedy, advice, "resource", top.id, node, severe=False)
+                advice = Advice("`resource rebuild {} {}` copies the primary and keeps the old data", name, node)
+            yield Problem(what, advice, "resource", top.id, node, severe=False)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
-from hashell.model.hints import commands_in
+from hashell.model.hints import Advice, Remedy
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.dc_waits import report_missing_controllers, wait_notices
 from hashell.status.dashboard.faults import describe_faults
@@ -24,7 +24,7 @@ _MAX_STOPPED_NOTICES = 4
 _WARNINGS = 2
 # A stop within this many seconds of a configuration change is attributed to that change.
 _ATTRIBUTION_SECONDS = 3
-_DEMOTED = ("demoted", "promote", "; {} allows promotion again")
+_DEMOTED = ("demoted", "promote", "allows promotion again")
 
 
 def notices_of(board: Board) -> list[Problem]:
@@ -98,8 +98,8 @@ def _tickets(board: Board) -> Iterator[Problem]:
             f"ticket {ticket} {'is in standby' if rests else 'is not granted to this site'}: "
             f"{_describe_waiting(names)} for it"
         )
-        remedy = f"site ticket {'activate' if rests else 'grant'} {ticket}"
-        yield Problem(what, remedy, "; {} lets this site use the ticket", "resource", names[0], down=True)
+        remedy = Remedy(f"site ticket {'activate' if rests else 'grant'}", ticket)
+        yield Problem(what, Advice("{} lets this site use the ticket", remedy), "resource", names[0], down=True)
 
 
 def _stopped_notices(board: Board) -> Iterator[Problem]:
@@ -114,32 +114,33 @@ def _stopped_notices(board: Board) -> Iterator[Problem]:
     ends = {view.id: view.disabled_at for view in board.resources}
     for name, others in waiting.items():
         if others or name in demoted or (name in plain and len(plain) <= _MAX_STOPPED_NOTICES):
-            state, verb, effect = _DEMOTED if name in demoted else ("stopped", "start", "; {} starts it")
+            state, verb, effect = _DEMOTED if name in demoted else ("stopped", "start", "starts it")
             what = f"{name} is {state} on purpose" + (f", and {_describe_waiting(others)} for it" if others else "")
-            notice = Problem(what, f"resource {verb} {name}", effect, "resource", name, since=ends.get(name, 0))
+            advice = Advice("`resource {} {}` {}", verb, name, effect)
+            notice = Problem(what, advice, "resource", name, since=ends.get(name, 0))
             yield replace(notice, down=True, strands=bool(others))
     if len(plain) > _MAX_STOPPED_NOTICES:
-        what, advice = f"stopped on purpose: {abbreviate_names(plain)}", "; {} starts the first resource listed"
-        yield Problem(what, f"resource start {plain[0]}", advice, "resource", plain[0], down=True)
+        advice = Advice("`resource start {}` starts the first resource listed", plain[0])
+        yield Problem(f"stopped on purpose: {abbreviate_names(plain)}", advice, "resource", plain[0], down=True)
 
 
 def _maintenance(board: Board) -> Iterator[Problem]:
     if board.maintenance:
         if not board.rolling_steps:  # otherwise the migration or upgrade is reported instead
             what = "the cluster is in maintenance: nothing is monitored, so the status may be out of date"
-            yield Problem(what, "maintenance off", "; {} ends maintenance", state=MAINTENANCE)
+            yield Problem(what, Advice("`maintenance off` ends maintenance"), state=MAINTENANCE)
         return
     resting = [node.name for node in board.nodes if node.state == "maintenance" or node.maintenance]
     for name in resting:
         what = f"{name} is in maintenance: its resources are not monitored"
-        yield Problem(what, f"node ready {name}", "; {} ends maintenance", "node", name, name, state=MAINTENANCE)
+        yield Problem(what, Advice("`node ready {}` ends maintenance", name), "node", name, name, state=MAINTENANCE)
     for view in board.find_outermost(lambda each: not each.managed and not each.blocked and not each.orphan):
         if view.maintenance and view.nodes and not set(view.nodes) <= set(resting):
             what = f"{view.id} is in maintenance and not monitored"
-            yield Problem(what, f"resource maintenance {view.id} off", "; {} ends maintenance", "resource", view.id)
+            yield Problem(what, Advice("`resource maintenance {} off` ends maintenance", view.id), "resource", view.id)
         elif not view.maintenance and not board.no_device:  # without a fence device, all resources are unmanaged
             what = f"{view.id} is unmanaged: it is not restarted if it fails"
-            yield Problem(what, f"resource manage {view.id}", "; {} makes it managed again", "resource", view.id)
+            yield Problem(what, Advice("`resource manage {}` makes it managed again", view.id), "resource", view.id)
 
 
 def _move_notices(board: Board) -> Iterator[Problem]:
@@ -149,8 +150,8 @@ def _move_notices(board: Board) -> Iterator[Problem]:
     """
     for held in filter(board.is_moving, board.move_constraints):
         what = f"{held.resource} is moving to {held.node} ({held.id})"
-        advice = "; after {}, the current step finishes and it may move back"
-        yield Problem(what, f"resource clear {held.resource}", advice, "constraint", held.id)
+        advice = Advice("after `resource clear {}`, the current step finishes and it may move back", held.resource)
+        yield Problem(what, advice, "constraint", held.id)
 
 
 def _unmonitored_notices(board: Board) -> Iterator[Problem]:
@@ -165,8 +166,8 @@ def _unmonitored_notices(board: Board) -> Iterator[Problem]:
         if found:
             first = next(iter(found))
             what = f"not monitored{where}, so failures go undetected: {abbreviate_names(list(found))}"
-            remedy = f"configure monitor {first}{role} {found[first]}s"
-            yield Problem(what, remedy, "; {} adds a monitor", "resource", first)
+            advice = Advice("`configure monitor {} {}s` adds a monitor", first + role, found[first])
+            yield Problem(what, advice, "resource", first)
 
 
 def _confinement_notices(board: Board) -> Iterator[Problem]:
@@ -174,7 +175,8 @@ def _confinement_notices(board: Board) -> Iterator[Problem]:
     for one in board.confined:
         if one.places and one.resource in up and not one.is_disconnected:
             what = f"{one.resource} can run only on {one.places[0]} and cannot fail over: {one.text()}"
-            yield Problem(what, f"why {one.resource} {one.nodes[0]}", "; {} shows details", "resource", one.resource)
+            advice = Advice("`why {} {}` shows details", one.resource, one.nodes[0])
+            yield Problem(what, advice, "resource", one.resource)
 
 
 def _standby(board: Board) -> Iterator[Problem]:
@@ -186,8 +188,8 @@ def _standby(board: Board) -> Iterator[Problem]:
             failed = board.find_standby_cause(node.name)
             after = f" after a failure of {failed}" if failed else ""
             what = f"{node.name} is in standby{after}{state}, and is unavailable for failover"
-            remedy = f"resource cleanup {failed}" if failed else f"node online {node.name}"
-            yield Problem(what, remedy, "; {} ends that", "node", node.name, node.name, state=STANDBY)
+            remedy = Remedy("resource cleanup", failed) if failed else Remedy("node online", node.name)
+            yield Problem(what, Advice("{} ends that", remedy), "node", node.name, node.name, state=STANDBY)
 
 
 def describe_pending_node(node: str, puts_down: Sequence[str]) -> str:
@@ -213,15 +215,8 @@ def explain_pending_nodes(board: Board) -> dict[str, str]:
 
 def _rejoin_notices(board: Board) -> Iterator[Problem]:
     for node in (each for each in board.nodes if each.stops_before_join):
-        name = node.name
-        yield Problem(
-            describe_pending_node(name, node.stops_before_join),
-            f"history failover {name}",
-            "; {} shows details",
-            "node",
-            name,
-            name,
-        )
+        name, advice = node.name, Advice("`history failover {}` shows details", node.name)
+        yield Problem(describe_pending_node(name, node.stops_before_join), advice, "node", name, name)
 
 
 def _fencing_notices(board: Board) -> Iterator[Problem]:
@@ -232,7 +227,7 @@ def _fencing_notices(board: Board) -> Iterator[Problem]:
             node = event.target
             what = f"{event.reason}; " * bool(event.reason) + f"{node} {event.done} and has rejoined"
             by = "the cluster" if event.by_cluster or event.by_start_alone else f"a user on {event.origin}"
-            yield Problem(what, f"why {node}", "; {} shows details", "node", node, node, event.when, by=by)
+            yield Problem(what, Advice("`why {}` shows details", node), "node", node, node, event.when, by=by)
 
 
 def _configuration_notices(board: Board) -> Iterator[Problem]:
@@ -240,16 +235,14 @@ def _configuration_notices(board: Board) -> Iterator[Problem]:
     names = list(dict.fromkeys(name for name, _, _ in board.warnings))
     if len(board.warnings) > _WARNINGS:
         what = f"the configuration of {abbreviate_names(names)} may cause failures"
-        yield Problem(what, "configure verify", "; {} shows details")
+        yield Problem(what, Advice("`configure verify` shows details"))
         return
     resources = {view.id for view in board.resources}
     for name, message, hint in board.warnings:
-        command = next(iter(commands_in(hint)), "")
-        remedy = command or f"configure edit {name}"
-        advice = hint.replace(f"`{command}`", "{}") if command else f"{hint}; {{}} opens it"
-        yield Problem(
-            f"{name}: {message}", remedy, f"; {advice}", "resource" if name in resources else "constraint", name
-        )
+        advice = Advice(hint)
+        if not advice.remedy:
+            advice += Advice("; `configure edit {}` opens it", name)
+        yield Problem(f"{name}: {message}", advice, "resource" if name in resources else "constraint", name)
 
 
 def _describe_waiting(names: Sequence[str]) -> str:

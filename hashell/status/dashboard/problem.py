@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from hashell.lightclass import dataclass
-from hashell.model.hints import translate_commands
+from hashell.model.hints import Advice, Remedy
 from hashell.status.time_formats import format_clock
 
 
@@ -13,13 +13,11 @@ from hashell.status.time_formats import format_clock
 class Problem:
     """A problem or notice in the cluster status, with a suggested remedy.
 
-    `kind` and `subject` identify the affected object. `remedy` is the shell command to run next, and `advice` is a
-    message template with a {} placeholder for it. Times are epoch seconds, or 0 if unknown.
+    `kind` and `subject` identify the affected object. Times are epoch seconds, or 0 if unknown.
     """
 
     what: str
-    remedy: str
-    advice: str
+    advice: Advice
     kind: str = "cluster"  #: cluster, node, resource, constraint
     subject: str = ""
     node: str = ""
@@ -36,6 +34,11 @@ class Problem:
     cause: str = ""  # of a diagnosis, the id of the CIB element that it blames
 
     @property
+    def remedy(self) -> Remedy:
+        """The action to take next."""
+        return self.advice.remedy
+
+    @property
     def sign(self) -> str:
         """The bullet that distinguishes problems from notices in a list."""
         return "·" if self.notice else "!"
@@ -48,11 +51,11 @@ class Problem:
     @property
     def text(self) -> str:
         """The problem's full message, including the shell command suggested to fix it."""
-        return self.render_message(lambda command: f"`{command}`")
+        return self.advice.after(self.what)
 
-    def render_message(self, called: Callable[[str], str]) -> str:
+    def render_message(self, called: Callable[[Remedy], str]) -> str:
         """Return the problem's description and advice, with each suggested command formatted by the given callback."""
-        return self.what + translate_commands(self.advice.replace("{}", f"`{self.remedy}`"), called)
+        return self.advice.after(self.what, called)
 
     def time(self, now: float) -> str:
         """Format when the problem began, when it last occurred and which user caused it, omitting unknown parts."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.lightclass import replace
+from hashell.model.hints import Advice, Remedy
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.rolling_markers import RollingMarker
 from hashell.model.unresponsive_daemons import CONTROLLER, EXECUTOR
@@ -37,19 +38,19 @@ from hashell.status.membership.advice import CANNOT_JOIN
 
 # Maximum number of names listed; the rest are counted.
 _NAMES = 12
-_WHY = "; {} shows the reason"
-_HANGS = "; it will be restarted automatically, and if that does not help, {} resets the node"
+_WHY = "`why {}` shows the reason"
+_WHY_THERE = "`why {} {}` shows the reason"
+_HANGS = "it will be restarted automatically, and if that does not help, {} resets the node"
 # Constant membership changes make even a healthy DC unresponsive, so fencing it is the last resort.
 _UNRESPONSIVE_DC_ADVICE = (
-    "; it will be restarted automatically. If that does not help, use {{}} to find a node whose differing "
+    "it will be restarted automatically. If that does not help, use `corosync diff` to find a node whose differing "
     "corosync.conf disrupts the membership, and stop the cluster there. Only if there is none, fence {}"
 )
-_STALLED_RING_ADVICE = (
-    "; the cluster continues by itself within the token and consensus timeouts, and {} shows the links to each node. "
-    "If this lasts longer, `corosync diff` finds a differing corosync.conf"
+_STALLED_RING_ADVICE = Advice(
+    "the cluster continues by itself within the token and consensus timeouts, and `corosync status` shows the links to "
+    "each node. If this lasts longer, `corosync diff` finds a differing corosync.conf"
 )
-_BACK = ": {} brings it back"
-_RECONNECT_ADVICE = "; it is reconnected automatically once its host is up, and {} retries now"
+_RECONNECT_ADVICE = "it is reconnected automatically once its host is up, and {} retries now"
 # States shared by problems, notices and events, in addition to node states.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
 
@@ -61,7 +62,7 @@ def problems_of(board: Board) -> list[Problem]:
     """
     if board.partial:
         what = "ACLs hide part of the cluster from you, so its health cannot be determined"
-        return [Problem(what, "help Security", "; {} explains access control", severe=False)]
+        return [Problem(what, Advice("`help Security` explains access control"), severe=False)]
     if board.config_only:
         return []
     broken = list(_failed_resource_problems(board))
@@ -92,15 +93,15 @@ def problems_of(board: Board) -> list[Problem]:
     ]
     for one in (each for each in board.confined if each.is_disconnected and each.places):
         what, name, node = f"{one.resource} lacks a failover target: {one.text()}", one.resource, one.nodes[0]
-        found.append(Problem(what, f"why {name} {node}", _WHY, "resource", name, node, severe=False))
+        found.append(Problem(what, Advice(_WHY_THERE, name, node), "resource", name, node, severe=False))
     found += (each for each in board.replica_problems if not each.notice)
     found += _past_failure_problems(board)
     found += list_storage_problems(board)
     for held in (each for each in board.move_constraints if not board.is_moving(each)):
-        remedy, advice = f"resource clear {held.resource}", ": {} removes the constraint"
+        advice = Advice("`resource clear {}` removes the constraint", held.resource, lead=": ")
         if held.is_record:
-            remedy, advice = f"why {held.resource} {held.node}", _WHY
-        found.append(Problem(held.text(), remedy, advice, "constraint", held.id, severe=False))
+            advice = Advice(_WHY_THERE, held.resource, held.node)
+        found.append(Problem(held.text(), advice, "constraint", held.id, severe=False))
     if not board.stonith_enabled:
         found.append(report_fencing_disabled(board))
     elif board.without_watchdog and not any(is_fence_agent(resource.agent) for resource in board.resources):
@@ -108,7 +109,7 @@ def problems_of(board: Board) -> list[Problem]:
             f"no watchdog is active on {abbreviate_names(list(board.without_watchdog))}: "
             "if the node is lost, its resources cannot fail over"
         )
-        found.append(Problem(what, "help Fencing", "; {} explains how to set it up", severe=False))
+        found.append(Problem(what, Advice("`help Fencing` explains how to set it up"), severe=False))
     found += [*_missing_voters(board), *(describe_rolling_step(board, turn) for turn in board.rolling_steps)]
     found = explain_absences(board.membership, [*found, *board.risks], NO_QUORUM)
     found += [*describe_faults(board, notices=False), *_lease(board), *find_mixed_cluster_problems(board)]
@@ -124,8 +125,8 @@ def _multiple_active_problems(board: Board) -> Iterator[Problem]:
     blocked = {r.key: r for r in board.resources if _is_multiply_active(r)}
     for r in blocked.values():
         what = f"{r.id} is active on {abbreviate_names(list(r.nodes))} at the same time, which may corrupt its data"
-        advice = f": stop it manually on all but one node, {CHECK_DATA}, then run {{}}"
-        yield Problem(what, f"resource cleanup {base_name(r.id)}", advice, "resource", r.id, r.nodes[0])
+        steps = "stop it manually on all but one node, {}, then run `resource cleanup {}`"
+        yield Problem(what, Advice(steps, CHECK_DATA, base_name(r.id), lead=": "), "resource", r.id, r.nodes[0])
     yield from (describe_duplicate(each) for each in board.duplicates if each.resource not in blocked)
 
 
@@ -133,18 +134,16 @@ def _root_causes(board: Board) -> Iterator[Problem]:
     """Yield the root causes of most other problems: no quorum, no working DC, and pending or impossible fencing."""
     if board.stalled_since is not None:
         what = "the membership is re-forming or a node is paused: the states shown may be out of date"
-        yield Problem(what, "corosync status", _STALLED_RING_ADVICE, since=board.stalled_since)
+        yield Problem(what, _STALLED_RING_ADVICE, since=board.stalled_since)
     if not board.have_quorum:
         yield replace(_without_quorum(board), down=_is_stopped_for_quorum(board) and bool(find_inactive(board)))
     if not board.dc:
-        yield Problem("no DC elected: no actions are being scheduled", "corosync status", RING, state=NO_DC)
+        yield Problem("no DC elected: no actions are being scheduled", RING, state=NO_DC)
     for since in (
         since for node, daemon, since in board.unresponsive_daemons if (node, daemon) == (board.dc, CONTROLLER)
     ):
         what = f"the DC {board.dc} is not responding: no resources are started or recovered"
-        yield Problem(
-            what, "corosync diff", _UNRESPONSIVE_DC_ADVICE.format(board.dc), "node", board.dc, board.dc, since
-        )
+        yield Problem(what, Advice(_UNRESPONSIVE_DC_ADVICE, board.dc), "node", board.dc, board.dc, since)
     yield from report_pending_fencing(board)
     yield from report_no_fence_device(board, "nothing is started or moved")
 
@@ -156,7 +155,7 @@ def report_no_fence_device(board: Board, meaning: str) -> Iterator[Problem]:
     """
     if board.no_device and board.resources:
         what = f"fencing is enabled but no fence device is configured: {meaning}"
-        yield Problem(what, "help Fencing", "; {} explains how to set it up")
+        yield Problem(what, Advice("`help Fencing` explains how to set it up"))
 
 
 def _is_stopped_for_quorum(board: Board) -> bool:
@@ -185,11 +184,11 @@ def _without_quorum(board: Board) -> Problem:
     members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
     if away := next((node for node in members if node.state == "offline"), None):
         alone = "" if board.unseen else ", and `help Quorum` explains how to continue without it"
-        return Problem(what, away.start_command(), "; {} restores a vote" + alone, state=NO_QUORUM)
+        return Problem(what, Advice("{} restores a vote", away.start_command()) + alone, state=NO_QUORUM)
     if board.unseen:
-        start = f", and `cluster start {board.unseen[0]}` starts that node if it is stopped"
-        return Problem(what, "corosync status", RING + start, state=NO_QUORUM)
-    return Problem(what, "corosync status quorum", "; {} shows the votes", state=NO_QUORUM)
+        start = Advice(", and `cluster start {}` starts that node if it is stopped", board.unseen[0])
+        return Problem(what, RING + start, state=NO_QUORUM)
+    return Problem(what, Advice("`corosync status quorum` shows the votes"), state=NO_QUORUM)
 
 
 def _not_running_problems(board: Board) -> Iterator[Problem]:
@@ -199,10 +198,8 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
     the others are combined into one problem.
     """
     if board.stop_all:
-        remedy = "configure property stop-all-resources=false"
-        yield Problem(
-            "stop-all-resources=true keeps all resources stopped", remedy, "; {} lets resources start", down=True
-        )
+        advice = Advice("`configure property stop-all-resources=false` lets resources start")
+        yield Problem("stop-all-resources=true keeps all resources stopped", advice, down=True)
     waiting: list[str] = []
     confined = {one.resource: one for one in board.confined}
     diagnoses = {each.subject: each for each in board.diagnoses if each.down}
@@ -219,10 +216,10 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
         is_stopped_anyway = not board.have_quorum and board.no_quorum == "stop"
         failures = [] if is_stopped_anyway else list(group_failure_problems(replace(board, failures=(*own,)), {name}))
         if kept is not None and not kept.places and board.have_quorum:
-            banned = Problem(f"{name} is not running: {kept.text()}", f"why {name}", _WHY, "resource", name, down=True)
+            banned = Problem(f"{name} is not running: {kept.text()}", Advice(_WHY, name), "resource", name, down=True)
             yield _with_remedy(banned, diagnosis, is_same_cause=diagnosis is None or diagnosis.cause in kept.rules)
         elif failures:
-            is_futile = diagnosis is not None and not diagnosis.remedy.startswith("resource cleanup ")
+            is_futile = diagnosis is not None and not diagnosis.remedy.is_any("resource cleanup")
             for failed in failures:
                 down = replace(failed, what=f"{name} is not running: {failed.what}", severe=True, down=True)
                 yield _with_remedy(down, diagnosis if is_futile else None, is_same_cause=False)
@@ -237,22 +234,22 @@ def _not_running_problems(board: Board) -> Iterator[Problem]:
             here = "" if board.have_quorum else " here"  # another partition may be running them
             what = f"nothing is running{here}, but {len(waiting)} resources should be: {names}"
         is_explained = not board.have_quorum and board.no_quorum in ("stop", "freeze")
-        what, advice = (f"{what} (no quorum)", "; {} shows details") if is_explained else (what, _WHY)
-        yield Problem(what, f"why {waiting[0]}", advice, "resource", waiting[0], down=True)
+        what, why = (f"{what} (no quorum)", "`why {}` shows details") if is_explained else (what, _WHY)
+        yield Problem(what, Advice(why, waiting[0]), "resource", waiting[0], down=True)
     for r in board.resources:
         if r.lacks_promoted and not r.next_action:
             where = "on any node" if board.have_quorum else "on any reachable node"
             what = f"{r.id} is not promoted {where}"
-            yield diagnoses.get(r.id) or Problem(what, f"why {r.id}", _WHY, "resource", r.id, down=True)
+            yield diagnoses.get(r.id) or Problem(what, Advice(_WHY, r.id), "resource", r.id, down=True)
 
 
 def _with_remedy(problem: Problem, diagnosis: Problem | None, *, is_same_cause: bool) -> Problem:
     """Return a problem with the tried remedy of a diagnosis, and with the cause that this remedy removes."""
     if diagnosis is None:
         return problem
-    is_stated = is_same_cause or diagnosis.remedy.startswith(("why ", "history "))
+    is_stated = is_same_cause or diagnosis.remedy.is_any("why", "history")
     cause = "" if is_stated else f"; also, {diagnosis.what.partition(': ')[2]}"
-    return replace(problem, what=problem.what + cause, remedy=diagnosis.remedy, advice=diagnosis.advice)
+    return replace(problem, what=problem.what + cause, advice=diagnosis.advice)
 
 
 def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
@@ -262,7 +259,7 @@ def _unresponsive_daemon_problems(board: Board) -> Iterator[Problem]:
             continue  # already reported as a root cause
         unseen = ": nothing is started, stopped or monitored there" if daemon == EXECUTOR else ""
         what = f"{daemon} is not responding on {node}{unseen}"
-        yield Problem(what, f"node fence {node}", _HANGS, "node", node, node, since)
+        yield Problem(what, Advice(_HANGS, Remedy("node fence", node)), "node", node, node, since)
 
 
 def find_inactive(board: Board) -> list[str]:
@@ -287,14 +284,16 @@ def _offline_problem(board: Board, node: NodeView) -> Problem:
         return _cannot_join_problem(name)
     if node.connecting:
         what = f"{name} is offline: {node.connecting} is trying to connect to it"
-        return Problem(what, f"why {name}", " ({} shows details)", "node", name, name, node.since)
+        return Problem(what, Advice("(`why {}` shows details)", name, lead=" "), "node", name, name, node.since)
     left = [r.id for r in board.resources if r.kind == "primitive" and r.lost and name in r.nodes]
     what = f"{name} is offline" + (f", and the state of {abbreviate_names(left)} is unknown" if left else "")
-    advice, since = _BACK if node.can_start else _RECONNECT_ADVICE, 0
+    advice, since = Advice("{} brings it back", node.start_command(), lead=": "), 0
     for event in (each for each in board.fenced if each.target == name):
         what, since = f"{event.reason}; " * bool(event.reason) + f"{name} {event.done} and is offline", event.when
-        advice = f"; `why {name}` shows details, and {{}} brings it back" if node.can_start else _RECONNECT_ADVICE
-    return Problem(what, node.start_command(), advice, "node", name, name, since)
+        advice = Advice("`why {}` shows details, and {}", name, advice)
+    if not node.can_start:
+        advice = Advice(_RECONNECT_ADVICE, node.start_command())
+    return Problem(what, advice, "node", name, name, since)
 
 
 def _missing_voters(board: Board) -> Iterator[Problem]:
@@ -303,25 +302,23 @@ def _missing_voters(board: Board) -> Iterator[Problem]:
     If other nodes have not joined either, the advice is to start those first. The voter could otherwise give this
     partition quorum, and the missing nodes would be fenced.
     """
-    what, advice = "its vote will be missing if another node is lost", _BACK
+    what, effect = "its vote will be missing if another node is lost", "brings it back"
     if board.unseen:
-        what, advice = (
-            "starting it would cause the nodes that have not joined to be fenced",
-            ": {} starts the others first",
-        )
+        what, effect = "starting it would cause the nodes that have not joined to be fenced", "starts the others first"
     for name in (name for name, here in board.voters if not here):
-        remedy = f"cluster start {'--all' if board.unseen else name}"
-        off = Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
+        advice = Advice("`cluster start {}` {}", "--all" if board.unseen else name, effect, lead=": ")
+        off = Problem(f"voter {name} is offline, and {what}", advice, "node", name, name)
         yield _cannot_join_problem(name) if name in board.unable_to_join else off
 
 
 def _cannot_join_problem(name: str) -> Problem:
-    return Problem(CANNOT_JOIN.format(name), "corosync status", "; {} shows which link is down", "node", name, name)
+    return Problem(CANNOT_JOIN.format(name), Advice("`corosync status` shows which link is down"), "node", name, name)
 
 
 def _unhealthy_problem(node: NodeView) -> Problem:
     what = f"{node.name} is unhealthy and unavailable for failover ({node.health_issues})"
-    return Problem(what, node.health_remedy or f"why {node.name}", CLEANUP, "node", node.name, node.name, severe=False)
+    advice = Advice(CLEANUP, node.health_remedy or Remedy("why", node.name))
+    return Problem(what, advice, "node", node.name, node.name, severe=False)
 
 
 def _incomplete_membership_problems(board: Board) -> Iterator[Problem]:
@@ -333,11 +330,12 @@ def _incomplete_membership_problems(board: Board) -> Iterator[Problem]:
         what = (
             f"{name} has not joined, but corosync.conf counts its vote: the next node failure may cause loss of quorum"
         )
-        advice = f"; `cluster join -c {board.dc}` on {name} completes the join, or {{}} removes it"
-        yield Problem(what, f"cluster remove {name}", advice, "node", name, name, severe=False)
+        remove = Remedy("cluster remove", name)
+        advice = Advice("`cluster join -c {}` on {} completes the join, or {} removes it", board.dc, name, remove)
+        yield Problem(what, advice, "node", name, name, severe=False)
     for name in board.node_lists.find_incomplete_removals(node.name for node in members if node.state == "offline"):
         what = f"{name} was removed from corosync.conf but is still in the CIB"
-        yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, severe=False)
+        yield Problem(what, Advice("`cluster remove {}` finishes its removal", name), "node", name, name, severe=False)
 
 
 def _failed_resource_problems(board: Board) -> Iterator[Problem]:
@@ -358,16 +356,9 @@ def _failed_resource_problems(board: Board) -> Iterator[Problem]:
             why = f" ({failure.operation}{describe_frequency([failure])}: {failure.result}{said})"
             since, last = failure_times([failure])
         where = f" on {' '.join(sorted(nodes))}" if nodes else ""
-        yield Problem(
-            f"resource {name} {'is blocked' if blocked else 'failed'}{where}{why}",
-            f"resource cleanup {base_name(name)}",
-            advise_on_failure(failure),
-            "resource",
-            name,
-            nodes[0] if nodes else "",
-            since,
-            last=last,
-        )
+        what = f"resource {name} {'is blocked' if blocked else 'failed'}{where}{why}"
+        advice = advise_on_failure(base_name(name), failure)
+        yield Problem(what, advice, "resource", name, nodes[0] if nodes else "", since, last=last)
 
 
 def _past_failure_problems(board: Board) -> Iterator[Problem]:
@@ -401,11 +392,11 @@ def _lease(board: Board) -> Iterator[Problem]:
     if lease is None:
         return
     if lease.is_expired:
-        yield Problem(lease.text(), "corosync status", RING)
-    elif remedy := lease.remedy():
-        yield Problem(lease.text(), remedy, f"; {lease.advice()}", severe=lease.state == "muted")
+        yield Problem(lease.text(), RING)
+    elif advice := lease.advise():
+        yield Problem(lease.text(), advice, severe=lease.state == "muted")
     else:
-        yield Problem(lease.text(), "configure property fencing-lease=no", "; {} disables leases", severe=False)
+        yield Problem(lease.text(), Advice("`configure property fencing-lease=no` disables leases"), severe=False)
 
 
 # Problems reported during and after a rolling migration or upgrade.
@@ -420,15 +411,14 @@ def describe_rolling_step(board: Board, turn: RollingMarker) -> Problem:
     """
     work = "an upgrade" if turn.is_upgrade else "a migration"
     there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that host knows what to install or run
+    advice = Advice("{}{} resumes the procedure", Remedy(turn.command), there)
     lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
     if turn.node and turn.node != turn.by and lost:
         what = f"{turn.node} is left in standby: {turn.by} was lost while running {work}"
-        return Problem(what, turn.command, f"; {{}}{there} resumes the procedure", "node", turn.node, turn.node)
+        return Problem(what, advice, "node", turn.node, turn.node)
     what = f"{work} of {turn.node} is in progress" if turn.node else f"resources are unmanaged during {work}"
     begun = f", started on {turn.by}" if turn.by else ""
-    return Problem(
-        what + begun, turn.command, f"; {{}}{there} resumes the procedure if it was interrupted", severe=False
-    )
+    return Problem(what + begun, advice + " if it was interrupted", severe=False)
 
 
 def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
@@ -439,17 +429,9 @@ def find_mixed_cluster_problems(board: Board) -> Iterator[Problem]:
     """
     if board.pinned_feature_set:
         what = f"the feature set is held at {board.pinned_feature_set} so that nodes with an older release can rejoin"
-        yield Problem(
-            what, "cluster migrate --finish", "; {} raises the feature set, which locks such nodes out", severe=False
-        )
+        advice = Advice("`cluster migrate --finish` raises the feature set, which locks such nodes out")
+        yield Problem(what, advice, severe=False)
     if board.foreign_dc:
-        remedy, advice = (
-            "configure property dc-preference=hashell",
-            "; {} makes the next election choose a hashell node",
-        )
-        yield Problem(
-            f"the DC {board.dc} runs Pacemaker, so hashell does not schedule the resources",
-            remedy,
-            advice,
-            severe=False,
-        )
+        advice = Advice("`configure property dc-preference=hashell` makes the next election choose a hashell node")
+        what = f"the DC {board.dc} runs Pacemaker, so hashell does not schedule the resources"
+        yield Problem(what, advice, severe=False)

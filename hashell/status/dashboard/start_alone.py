@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from hashell.model.hints import Advice
 from hashell.model.survivor_record import Mode
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
@@ -19,11 +20,11 @@ def list_start_alone_problems(board: Board) -> Iterator[Problem]:
     if view.state.blocks_peer:
         cause = view.state.error or "the disk does not respond"
         what = f"{view.peer} cannot join until {view.node} has removed its survivor record: {cause}"
-        advice = f"; repair the disk of {view.node}, then check with {{}}"
-        yield Problem(what, "status", advice, "node", view.node, view.node)
+        advice = Advice("repair the disk of {}, then check with `status`", view.node)
+        yield Problem(what, advice, "node", view.node, view.node)
     if view.is_waiting and not view.may_start and view.policy.mode is not Mode.NEVER:
-        advice = f"; start {view.peer}, or if it is lost for good, check the data and run {{}}"
-        yield Problem(view.describe(), "cluster unblock", advice)
+        advice = Advice("start {}, or if it is lost for good, check the data and run `cluster unblock`", view.peer)
+        yield Problem(view.describe(), advice)
 
 
 def list_start_alone_notices(board: Board) -> Iterator[Problem]:
@@ -32,13 +33,10 @@ def list_start_alone_notices(board: Board) -> Iterator[Problem]:
         return
     is_enabled = view.policy.mode is not Mode.NEVER
     if view.is_waiting and view.may_start:
-        remedy, advice = "help Quorum", "; see {}"
+        advice = Advice("see `help Quorum`")
         if view.remaining <= 0:
-            remedy = "cluster unblock --confirm-down"
-            advice = (
-                f"; if the fence device is dead too, make sure that {view.peer} is off and run {{}}, "
-                f"and for a long repair also `cluster remove -F {view.peer}`"
-            )
-        yield Problem(view.describe(), remedy, advice, state=_STARTING_ALONE, has_countdown=True)
+            steps = "if the fence device is dead too, make sure that {} is off and run `cluster unblock --confirm-down`"
+            advice = Advice(steps + ", and for a long repair also `cluster remove -F {}`", view.peer, view.peer)
+        yield Problem(view.describe(), advice, state=_STARTING_ALONE, has_countdown=True)
     elif view.is_waiting != is_enabled:
-        yield Problem(view.describe(), "help Quorum", "; see {}")
+        yield Problem(view.describe(), Advice("see `help Quorum`"))

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.client.storage_errors import describe_storage_problems
+from hashell.model.hints import Advice, Remedy
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
 
 #: The end of the advice, which `cluster health` omits from its own output.
-RECHECK = "; check with {}"
+RECHECK = "; check with `cluster health`"
 
 
 def list_storage_problems(board: Board) -> Iterator[Problem]:
@@ -19,5 +20,5 @@ def list_storage_problems(board: Board) -> Iterator[Problem]:
     """
     for report in board.storage:
         for found in describe_storage_problems([report]):
-            advice = f": {found.remedy()}{RECHECK}"
-            yield Problem(found.text(), "cluster health", advice, node=report.node, severe=report.has_write_problem)
+            advice = Advice("{}; check with {}", Advice(found.remedy()), Remedy("cluster health"), lead=": ")
+            yield Problem(found.text(), advice, node=report.node, severe=report.has_write_problem)

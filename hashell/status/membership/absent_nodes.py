@@ -5,35 +5,33 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
+from hashell.model.hints import Advice
 
 if TYPE_CHECKING:
     from hashell.model.survivor_record import SurvivorState
 
-_COMPARE = "corosync diff", "; {} shows the differences: correct the file, then restart the cluster on that node"
-#: By cause: the message, the next command, and the advice around that command.
+_COMPARE = "`corosync diff` shows the differences: correct the file, then restart the cluster on that node"
+#: By cause: the message, and the advice with {} for the node.
 _CAUSES = {
     "key": (
         "{node} is running but cannot join: its authkey or crypto settings differ from this node's",
-        "cluster restart {node}",
-        "; copy the authkey of a working member to the node that differs, then restart that node, as in {}",
+        "copy the authkey of a working member to the node that differs, then restart that node, as in "
+        "`cluster restart {}`",
     ),
-    "config": ("{node} is running but cannot join: its corosync.conf differs from this node's{detail}", *_COMPARE),
-    "rejected": ("{node} is running but cannot join: this node rejects its packets{detail}", *_COMPARE),
+    "config": ("{node} is running but cannot join: its corosync.conf differs from this node's{detail}", _COMPARE),
+    "rejected": ("{node} is running but cannot join: this node rejects its packets{detail}", _COMPARE),
     "blocked": (
         "{node} is running but outside the membership: SSH reaches it, so a firewall or a failed cluster link "
         "probably blocks its traffic{detail}",
-        "corosync status",
-        "; allow that traffic in both directions, and check the links with {}",
+        "allow that traffic in both directions, and check the links with `corosync status`",
     ),
     "joined": (
         "{node} was outside the membership, but joined while this command ran",
-        "status",
-        "; this report predates that, and {} shows the current state",
+        "this report predates that, and `status` shows the current state",
     ),
     "failed": (
         "{node} is up, but its cluster service has failed{detail}",
-        "cluster start {node}",
-        "; fix the cause, then run {}",
+        "fix the cause, then run `cluster start {}`",
     ),
 }
 _REJECTIONS = {
@@ -71,19 +69,16 @@ class Absence:
         """Whether the node's membership daemon is known to be running, although the node has not joined."""
         return self.cause not in ("", "failed")
 
-    def describe(self) -> tuple[str, str, str]:
-        """Return (message, suggested command, advice) for a node that is absent from the cluster.
-
-        The cause must be known. The advice has a {} placeholder for the command.
-        """
-        message, command, advice = _CAUSES[self.cause]
+    def describe(self) -> tuple[str, Advice]:
+        """Return the message and the advice for a node that is absent from the cluster. The cause must be known."""
+        message, advice = _CAUSES[self.cause]
         detail = f" ({self.detail})" if self.detail else ""
-        return message.format(node=self.node, detail=detail), command.format(node=self.node), advice
+        return message.format(node=self.node, detail=detail), Advice(advice, self.node)
 
     def explain(self) -> str:
         """Return a message on why the node is absent from the cluster and how to fix it. The cause must be known."""
-        message, command, advice = self.describe()
-        return message + advice.format(f"`{command}`")
+        message, advice = self.describe()
+        return advice.after(message)
 
 
 @dataclass(frozen=True)
@@ -115,19 +110,14 @@ class Membership:
         """Whether only wait_for_all withholds quorum, and no missing node is known to be running."""
         return self.waits_for_all and not any(each.is_running for each in self.absent)
 
-    def advise_on_wait(self) -> tuple[str, str]:
-        """Return the command for a partition without quorum, and advice with a {} placeholder for it."""
+    def advise_on_wait(self) -> Advice:
+        """Return the advice for a partition without quorum."""
         if any(each.is_running for each in self.absent):
-            return "corosync status quorum", "{} shows the votes"
+            return Advice("`corosync status quorum` shows the votes")
+        start = Advice("start the missing node, ")
         if self.abstention is not None:
-            return (
-                "help Quorum",
-                "start the missing node, because it may have newer data; if it is lost for good, see {}",
-            )
-        return (
-            "cluster unblock",
-            "start the missing node, or if it stays down, {} fences it and starts the resources here",
-        )
+            return start + "because it may have newer data; if it is lost for good, see `help Quorum`"
+        return start + "or if it stays down, `cluster unblock` fences it and starts the resources here"
 
     def describe_wait(self) -> str:
         """Return the message for a partition that is blocked."""

@@ -11,6 +11,7 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.fencing_lease_policy.required_settings import find_forbidding_option
 from hashell.model.fencing_lease_policy.suspensions import Suspensions
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.hints import Advice, Remedy
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.query.fencing import has_fencing_method
@@ -98,15 +99,11 @@ class LeaseView:
         is_suspended = any(each.is_dc or each.node in lost for each in list_suspended_leases(cib))
         return before | set(lost if self.under(cib).held and not is_suspended else ())
 
-    def remedy(self) -> str:
-        """Return the hashell command to suggest when this node has no valid fencing lease, or "" if none helps."""
+    def advise(self) -> Advice:
+        """Return the advice for a node without a valid fencing lease. It is empty if no command helps."""
         if self.state == "muted":
-            return "cluster health"
-        return self.command if self.state == "none" else ""
-
-    def advice(self) -> str:
-        """Return a hint on repairing the fencing lease, with a {} placeholder for the suggested command."""
-        return "{} shows how to fix it" if self.state == "muted" else "{} changes that"
+            return Advice("`cluster health` shows how to fix it")
+        return Advice("{} changes that", Remedy(self.command)) if self.command and self.state == "none" else Advice()
 
     def text(self) -> str:
         """Describe in one sentence whether this node holds a fencing lease, and how that affects failover."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass
 from hashell.model.fencing_lease_policy.suspensions import Cause, Suspensions
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.hints import Remedy
 from hashell.model.values.scalars import is_true
 
 if TYPE_CHECKING:
@@ -37,9 +38,10 @@ def list_suspended_leases(cib: _Element) -> list[SuspendedLease]:
 def describe_cause(cause: Cause) -> tuple[str, str]:
     """Return the reason for a lease suspension in words, and the shell command that ends it or ""."""
     if cause.is_node:
-        return f"node {cause.owner} is in maintenance", f"node ready {cause.owner}"
+        return f"node {cause.owner} is in maintenance", Remedy("node ready", cause.owner)
     state = "in maintenance" if cause.is_maintenance else "not managed"
     if not cause.owner:
         return f"all resources are {state}", ""
-    command = f"resource maintenance {cause.owner} off" if cause.is_maintenance else f"resource manage {cause.owner}"
-    return f"{cause.owner} is {state}", command
+    if cause.is_maintenance:
+        return f"{cause.owner} is {state}", Remedy("resource maintenance", cause.owner, "off")
+    return f"{cause.owner} is {state}", Remedy("resource manage", cause.owner)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.stack.pengine import Act, Needs, QuorumPolicy, Role, Variant, effective_quorum_policy
 from hashell.stack.pengine.decision_log import Kind
 from hashell.status.why.bans import MAX_CAUSE_DEPTH, promotion_causes
@@ -95,7 +96,7 @@ def quorum_cause(case: SchedulerDecisions, policy: str) -> Cause:
         kind="quorum",
         id=id,
         text=f"there is no quorum, so {said} (no-quorum-policy={policy})",
-        remedy=f"cluster start {stopped.name}" if stopped is not None else "corosync status" if away else "",
+        remedy=Remedy("cluster start", stopped.name) if stopped is not None else "corosync status" if away else "",
     )
 
 

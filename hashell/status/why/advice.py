@@ -16,7 +16,7 @@ from hashell.stack.pengine import promotion_score
 from hashell.status.why.action_dependencies import blocked_stop_causes, will_be_promoted, will_run
 from hashell.status.why.explanation import LAST_RESORT, LIMITS, Answer, Cause, Goal, describe_chain, is_soft_cause, walk
 from hashell.status.why.placement import absence_causes
-from hashell.status.why.remedies import Harm, apply_remedy, parse_remedy
+from hashell.status.why.remedies import Harm, apply_remedy, find_effect
 from hashell.status.why.unavailable_nodes import node_causes
 
 if TYPE_CHECKING:
@@ -115,7 +115,7 @@ class Adviser:
 
     def _describe_cost(self, plan: Sequence[Cause]) -> str:
         """Return what a sequence of remedies gives up, including the resources that it stops, or ""."""
-        costs = [remedy.cost.format(*words) for remedy, words in (parse_remedy(each.remedy) for each in plan)]
+        costs = [effect.cost.format(*words) for effect, words in (find_effect(each.remedy) for each in plan)]
         if (trial := self._trials.get(tuple(cause.remedy for cause in plan))) is not None:
             after = {leaf.xml_id() for leaf in trial.leaves if will_run(leaf)}
             lost = sorted({leaf.xml_id() for leaf in self._case.leaves if leaf.active_nodes and will_run(leaf)} - after)
@@ -149,7 +149,7 @@ def _find_obstacles(case: SchedulerDecisions, goal: Goal) -> list[Cause] | None:
 
 def _is_triable(cause: Cause) -> bool:
     """Return whether the CIB can show a remedy's effect. It lacks the votes, and the outcome of fencing."""
-    return parse_remedy(cause.remedy)[0].edit is not None and cause.kind not in ("quorum", "unclean")
+    return find_effect(cause.remedy)[0].edit is not None and cause.kind not in ("quorum", "unclean")
 
 
 def _is_move(cause: Cause) -> bool:
@@ -162,7 +162,7 @@ def _is_preference(cause: Cause) -> bool:
 
 def _rank(cause: Cause) -> tuple[Harm, float, int]:
     """Return a sort key for remedies: the least harmful first, then the most likely, then the nearest to a root."""
-    return parse_remedy(cause.remedy)[0].harm, cause.doubt, cause.depth()
+    return find_effect(cause.remedy)[0].harm, cause.doubt, cause.depth()
 
 
 def _choose_step(obstacles: Sequence[Cause], plan: Sequence[Cause]) -> Cause | None:

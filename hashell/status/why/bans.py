@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from difflib import SequenceMatcher
 from typing import TYPE_CHECKING
@@ -12,6 +11,7 @@ from hashell.grammar.constraint_text.rule_expressions import condition_text
 from hashell.lightclass import replace
 from hashell.model.data_records import describe_holders, find_holders
 from hashell.model.fencing_lease_policy.pending_stops import stopping_resource_of_ban
+from hashell.model.hints import Remedy
 from hashell.model.secrets import redact_value
 from hashell.model.values.rules import Context, evaluate
 from hashell.model.values.scores import score_text
@@ -80,14 +80,16 @@ def _describe_ban(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
             return Cause(kind=entry.kind, id=case.ordering(first, rsc), because=deeper, text=text)
         case Kind.LOCK:
             home = rsc.lock_node.name if rsc.lock_node is not None else "another node"
-            id, remedy = case.option("shutdown-lock"), f"resource refresh {rsc.id} {home}"
+            id, remedy = case.option("shutdown-lock"), Remedy("resource refresh", rsc.id, home)
             limit = f", for at most {case.ws.shutdown_lock_ms // 1000} s" if case.ws.shutdown_lock_ms > 0 else ""
             text = f"it is locked to {home}, which was shut down (shutdown-lock{limit})"
             return Cause(kind=entry.kind, id=id, node=home, text=text, remedy=remedy)
         case Kind.EXCLUSIVE:
             exclusive = case.ws.cib.iterfind("configuration/constraints/rsc_location[@resource-discovery='exclusive']")
             id = next((each.get("id", "") for each in exclusive if each.get("rsc") in (rsc.id, top)), "")
-            remedy = f"configure location allow-{top}-{node.name} {top} resource-discovery=exclusive 0: {node.name}"
+            remedy = Remedy(
+                "configure location", f"allow-{top}-{node.name}", top, "resource-discovery=exclusive", "0:", node.name
+            )
             text = f"only nodes with a resource-discovery=exclusive constraint may run it, and {node.name} has none"
         case Kind.CLONE_NODE_MAX if clone is not None:
             id, most = case.pair(clone, "clone-node-max")[0], clone.clone.clone_node_max
@@ -114,7 +116,7 @@ def _not_allowed(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
         node=node.name,
         id=case.option("symmetric-cluster"),
         text=f"no location constraint lets {top} run on {node.name}, and symmetric-cluster=false requires one",
-        remedy=f"configure location allow-{top}-{node.name} {top} 0: {node.name}",
+        remedy=Remedy("configure location", f"allow-{top}-{node.name}", top, "0:", node.name),
     )
 
 
@@ -146,7 +148,7 @@ def rule_causes(case: SchedulerDecisions, id: str, node: Node) -> Iterator[Cause
         seen = value and redact_value(name, value)
         cause = Cause(kind="attribute", node=node.name, text=describe_value(case.ws, name, [node]), seen=seen)
         if setter is not None and value is None:
-            cause = replace(cause, remedy=f"why {setter.xml_id()} {node.name}")
+            cause = replace(cause, remedy=Remedy("why", setter.xml_id(), node.name))
         elif setter is not None:
             cause = replace(cause, first=f"repair what {setter.xml_id()} checks on {node.name}")
         elif name not in transient and not name.startswith("#"):
@@ -154,7 +156,7 @@ def rule_causes(case: SchedulerDecisions, id: str, node: Node) -> Iterator[Cause
                 if redact_value(name, wanted) != wanted:
                     continue  # the command would show a secret
                 if evaluate(rule, Context(case.ws.now, node_attrs={**node.attrs, name: wanted})) != matches:
-                    remedy = shlex.join(["node", "attribute", node.name, "set", name, wanted])
+                    remedy = Remedy("node attribute", node.name, "set", name, wanted)
                     likeness = SequenceMatcher(None, (value or "").lower(), wanted.lower()).ratio()
                     cause = replace(cause, remedy=remedy, doubt=1 - likeness)
         yield cause
@@ -208,7 +210,7 @@ def ticket_cause(case: SchedulerDecisions, rsc: Resource, id: str) -> Cause:
         if (not id or constraint.id == id) and (not ticket.granted or ticket.standby):
             said, verb = ("is in standby", "activate") if ticket.granted else ("is not granted to this site", "grant")
             text = f"it needs ticket {ticket.id}, which {said}"
-            return Cause(kind="ticket", id=constraint.id, text=text, remedy=f"site ticket {verb} {ticket.id}")
+            return Cause(kind="ticket", id=constraint.id, text=text, remedy=Remedy(f"site ticket {verb}", ticket.id))
     return Cause(kind="ticket", id=id, text="it needs a ticket that is not granted")
 
 
@@ -235,7 +237,7 @@ def _colocation(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Nod
     if entry.id == "#group-members" and deeper and deeper[0].id == found.id:
         return [deeper[0]]  # group members follow their predecessor, and so ultimately the first member
     is_free = not deeper and not found.role and depth < MAX_CAUSE_DEPTH
-    remedy = f"resource move {other.top().id} {node.name}" if is_free else ""
+    remedy = Remedy("resource move", other.top().id, node.name) if is_free else ""
     return [found.cause(node, because=deeper, remedy=remedy)]
 
 
@@ -324,7 +326,7 @@ def _capacity(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
     said = ", ".join(f"{name}: needs {need}, {free} left" for name, (need, free) in missing.items())
     text, name = f"{node.name} lacks the capacity{by} for {rsc.display_id()}: {said}", next(iter(missing))
     total = sum(utilization_value(each.utilization, name) for each in (rsc, *users))
-    id, remedy = case.pair(rsc, name, "utilization")[0], f"node utilization {node.name} set {name} {total}"
+    id, remedy = case.pair(rsc, name, "utilization")[0], Remedy("node utilization", node.name, "set", name, total)
     return Cause(kind=Kind.CAPACITY, id=id, node=node.name, text=text, remedy=remedy)
 
 
@@ -332,7 +334,8 @@ def clone_max_cause(case: SchedulerDecisions, clone: Resource) -> Cause:
     id, _ = case.pair(clone, "clone-max")
     name, most = clone.id, clone.clone.clone_max
     text = f"{name} has all its instances (clone-max={most}), on {assigned_node_names(clone)}"
-    return Cause(kind=Kind.CLONE_MAX, id=id, text=text, remedy=f"resource meta {name} set clone-max {most + 1}")
+    remedy = Remedy("resource meta", name, "set", "clone-max", most + 1)
+    return Cause(kind=Kind.CLONE_MAX, id=id, text=text, remedy=remedy)
 
 
 def contributions(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[Cause]:
@@ -359,7 +362,7 @@ def _contribution(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
     elif entry.kind == Kind.LOCATION:
         id, rule = location_name(case, id)
         text = f"{points} from a location constraint" + (f" with the rule {rule}" if rule else "")
-        seen, remedy = tuple(rule_causes(case, entry.id, node)), constraint_remedy(case, id, rsc) * (value < 0)
+        seen, remedy = tuple(rule_causes(case, entry.id, node)), constraint_remedy(case, id, rsc) if value < 0 else ""
         return Cause(kind=entry.kind, id=id, node=node.name, value=value, text=text, because=seen, remedy=remedy)
     elif entry.kind == Kind.HEALTH:
         return health_cause(case, node, entry)

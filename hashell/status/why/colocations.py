@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from hashell.model.hints import Remedy
 from hashell.model.secrets import redact_value
 from hashell.stack.pengine import Role
 from hashell.stack.pengine.decision_log import Kind
@@ -90,8 +91,8 @@ def constraint_remedy(case: SchedulerDecisions, id: str, rsc: Resource) -> str:
     if element is None or element.tag not in ("rsc_location", "rsc_colocation", "rsc_order") or case.find_record(id):
         return ""
     if id.startswith(("cli-ban-", "cli-prefer-")):
-        return f"resource clear {element.get('rsc') or rsc.top(include_bundle=True).id}"
-    return f"configure delete {id}"
+        return Remedy("resource clear", element.get("rsc") or rsc.top(include_bundle=True).id)
+    return Remedy("configure delete", id)
 
 
 def assigned_node_names(rsc: Resource, role: int = Role.UNKNOWN) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from lxml import etree
 
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Wait, WaitReason
 from hashell.status.dc_waits import describe_delay, describe_wait, is_noticeable, is_overdue
@@ -34,5 +35,5 @@ def _to_cause(wait: Wait) -> Cause:
     text, remedy = describe_wait(wait), ""
     if node and wait.reason == WaitReason.PENDING_NODE and is_overdue(wait):
         text += "; with fencing enabled, set node-pending-timeout to fence nodes without a controller automatically"
-        remedy = f"node fence {node}"
+        remedy = Remedy("node fence", node)
     return Cause(kind=f"wait-{wait.reason}", text=text, node=node, remedy=remedy)

@@ -14,7 +14,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass, field
 from hashell.model.data_records import is_recorded_ban
 from hashell.model.diagnostics import HashellError
-from hashell.model.hints import commands_in
+from hashell.model.hints import Remedy, commands_in
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.result_codes import describe_agent_result
 from hashell.model.secrets import redact_configuration
@@ -117,11 +117,11 @@ def build_resource_details(
         )
     story.add("Last operations", _operations(shot.cib, shot.when, name, node))
     if any(f.parameter for f in failures):
-        story.commands[:] = dict.fromkeys([f"configure edit {name}", *story.commands])
+        story.commands[:] = dict.fromkeys([Remedy("configure edit", name), *story.commands])
     if failures:
-        story.suggest_commands(f"resource cleanup {name}", f"resource refresh {name}")
+        story.suggest_commands(Remedy("resource cleanup", name), Remedy("resource refresh", name))
     if len(failures) > 1 or any(f.count > 1 for f in failures):
-        story.suggest_commands(f"resource stop {name}")  # stops the failures until they can be investigated
+        story.suggest_commands(Remedy("resource stop", name))  # stops the failures until they can be investigated
     story.add("Configuration", _configuration(shot.cib, name.partition(":")[0]))
     when = max((f.when for f in failures), default=0)
     story.add("Log", logs((name.partition(":")[0],), float(when)))
@@ -167,7 +167,7 @@ def build_node_details(
     }
     if wait := find_postponements(shot.board).get(name):
         what["UNCLEAN"] = describe_postponement(wait)
-        story.suggest_commands(f"node fence {name}")
+        story.suggest_commands(Remedy("node fence", name))
     state = view.state + (f": {what[view.state]}" if view.state in what else "")
     lines = [f"{state} (id {view.id}{', the DC' if view.dc else ''})"]
     if view.health_issues:
@@ -206,16 +206,18 @@ def build_node_details(
     story.add("Attributes", [f"{a.name} = {a.value}" for a in shot.attributes if a.node == name])
     story.add("Log", logs((name,), float(max((f.when for f in events), default=0))))
     if view.state == "standby":
-        story.suggest_commands(f"node online {name}")
+        story.suggest_commands(Remedy("node online", name))
     if view.state == "maintenance":
-        story.suggest_commands(f"node ready {name}")
+        story.suggest_commands(Remedy("node ready", name))
     if name in shot.board.unseen:
         story.suggest_commands("corosync status", view.start_command())  # it may be in another partition, or stopped
     if view.state == "UNCLEAN" and not wait and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
-        story.suggest_commands(f"node fence {name}", f"node clearstate {name}")
+        story.suggest_commands(Remedy("node fence", name), Remedy("node clearstate", name))
     if view.state == "offline" and name not in shot.board.unseen:
         story.suggest_commands("corosync status" if name in shot.board.unable_to_join else view.start_command())
-    story.suggest_commands(*(f"resource cleanup {f.resource} {name}" for f in shot.board.failures if f.node == name))
+    story.suggest_commands(
+        *(Remedy("resource cleanup", f.resource, name) for f in shot.board.failures if f.node == name)
+    )
     return story
 
 
@@ -255,8 +257,8 @@ def build_element_details(shot: Snapshot, id: str) -> DetailReport:
         if is_recorded_ban(shot.cib, element):
             return story
         if id.startswith(("cli-ban-", "cli-prefer-")) and element.get("rsc"):
-            story.suggest_commands(f"resource clear {element.get('rsc')}")
-        story.suggest_commands(f"configure delete {id}")
+            story.suggest_commands(Remedy("resource clear", element.get("rsc")))
+        story.suggest_commands(Remedy("configure delete", id))
     return story
 
 

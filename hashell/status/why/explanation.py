@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hashell.lightclass import dataclass, field, replace
-from hashell.model.hints import translate_commands
+from hashell.model.hints import Advice, Remedy
 from hashell.model.values.dates import format_local_time
 from hashell.stack.pengine import INF
 from hashell.stack.pengine.decision_log import Kind
@@ -197,7 +197,8 @@ def _merge_consequences(causes: Sequence[Cause], stated: set[object]) -> Iterato
     for cause, *others in groups.values():
         nodes = " ".join(sorted(each.node for each in (cause, *others)))
         text = cause.text.removeprefix(str(cause.failure))[2:].removeprefix("so ").replace(" there", f" on {nodes}", 1)
-        first, remedy = cause.first.replace(f" on {cause.node}", f" on {nodes}"), f"resource cleanup {cause.failed}"
+        first = cause.first.replace(f" on {cause.node}", f" on {nodes}")
+        remedy = Remedy("resource cleanup", cause.failed)
         yield replace(cause, text=text, id="", first=first, remedy=cause.remedy and remedy) if others else cause
 
 
@@ -217,7 +218,7 @@ def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], 
         stated.add(failure.key)
     found.append(f"{indent}- {text}{id}{':' if cause.because else ''}")
     if cause.first and not (cause.first.startswith(FIX) and any(f"- {FIX}" in line for line in found)):
-        _append_once(found, f"{indent}    first: {translate_commands(cause.first, called)}")
+        _append_once(found, f"{indent}    first: {Advice(cause.first).render(called)}")
     if remedy and not any(line.endswith(f": {remedy}") for line in found):
         purpose = next(
             (words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to change this"

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from hashell.lightclass import replace
 from hashell.model.events import Event
+from hashell.model.hints import Remedy
 from hashell.model.operation.failure_records import read_failure
 from hashell.model.operation.history import is_failure
 from hashell.model.query.agent import is_fence_agent
@@ -109,7 +110,7 @@ def _explain_failures(
         chain += [f"the last failure was on {format_local_time(newest.when)}"] if newest.when else []
         unclean = [node.name for node in board.nodes if node.name in nodes and node.state == "UNCLEAN"]
         chain += [f"{node} has to be fenced" for node in unclean]
-        remedy = f"why {unclean[0]}" if unclean else f"resource cleanup {name}"
+        remedy = Remedy("why", unclean[0]) if unclean else Remedy("resource cleanup", name)
         log = f" (see {newest.log} on {newest.node})" if newest.log and newest.log not in reason else ""
         is_device = any(base_name(view.id) == name and is_fence_agent(view.agent) for view in board.resources)
         step = Cause(kind="next", text=_TEST_DEVICE if is_device else FIX + log, remedy=remedy)
@@ -142,7 +143,7 @@ def _explain_failed_fencing(nodes: Collection[str], board: Board) -> Iterator[An
         last = max(ended, key=lambda event: event.moment, default=None)
         if last is not None and last.state == "failed":
             chain = _to_causes(f"resources that require fencing cannot leave {name}")
-            steps = [Cause(kind="next", text=_CHECK_DEVICE, remedy=f"node fence {name}")]
+            steps = [Cause(kind="next", text=_CHECK_DEVICE, remedy=Remedy("node fence", name))]
             if board.have_quorum:
                 steps += _to_causes(_SHARED_POWER.format(name))
             text = headline(last) + f": {last.reason}" * bool(last.reason)
@@ -163,8 +164,8 @@ def explain_fencing(failures: Sequence[Event], fencing: FencingEvent, board: Boa
     name, action = base_name(failures[-1].subject), failures[-1]["action"]
     rule = f"{name} might still have been running" if action == "stop" else f"the {action} has on-fail=fence"
     offline = next((node for node in board.nodes if node.name == fencing.target and node.state == "offline"), None)
-    remedy = offline.start_command() if offline else f"history resource {name}"
-    remedy = "corosync status" if offline and offline.name in board.unable_to_join else remedy
+    remedy = offline.start_command() if offline else Remedy("history resource", name)
+    remedy = Remedy("corosync status") if offline and offline.name in board.unable_to_join else remedy
     text = (
         f"fix the cause on {fencing.target}" if offline else f"{fencing.target} has rejoined, but the failure may recur"
     )

@@ -9,6 +9,7 @@ from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import package_of
 from hashell.grammar.checks.clones import find_uninterleaved
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.model.operation.failure_records import read_exit_reason, read_reason, read_result
 from hashell.model.query.agent import read_agent
 from hashell.model.result_codes import OcfCode
@@ -36,7 +37,8 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
         return [_threshold(case, rsc, where)]
     # A failure that concerns all nodes has no node in the decision log, and may have happened on several.
     at = f" {entry.node.name}" if entry.node is not None else ""
-    cleanup = f"resource cleanup {name}{at}"
+    target = (name, entry.node.name) if entry.node is not None else (name,)
+    cleanup = Remedy("resource cleanup", *target)
     operation = _find_operation(case, entry) if entry.id else _failed_operation(case, rsc, entry.node)
     failure = _read(operation, rsc, entry.node)
     what = str(failure or f"an operation failed{f' on{at}' * bool(at)}")
@@ -44,7 +46,7 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
     reason = "" if operation is None else read_exit_reason(operation)
     if entry.kind == Kind.FAILURE_BAN and (cause := find_rebuild_cause(reason)):
         text = f"it needs a rebuild on{at}: {cause}"
-        return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=f"resource rebuild {name}{at}")]
+        return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=Remedy("resource rebuild", *target))]
     if entry.kind == Kind.FAILURE_BAN and is_hold(reason):
         text = f"it has crashed on{at}, and {describe_hold(case.ws, rsc)}"
         hold = Cause(kind=entry.kind, id=id, node=said, text=text)
@@ -55,7 +57,7 @@ def failure_causes(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: 
         text, said = f"{what}, a fatal error that prevents it from running on any node", ""
     elif entry.kind == Kind.ON_FAIL_STOP and rsc.remote_reconnect_ms:
         text, said = (f"{what}; it is retried after {rsc.remote_reconnect_ms // 1000} s (reconnect_interval)", "")
-        cleanup = f"resource refresh {name}"
+        cleanup = Remedy("resource refresh", name)
     elif entry.kind == Kind.ON_FAIL_STOP:
         text, said = f"{what}, and on-fail=stop keeps it stopped", ""
     elif entry.kind == Kind.ON_FAIL_BLOCK:
@@ -76,7 +78,7 @@ def offer_paf_promotion(case: SchedulerDecisions, rsc: Resource, cause: Cause, n
     is_joining = any(each.pending or each.unclean for each in case.ws.nodes)
     if listed is None or is_awaited or is_joining or not case.ws.quorate or find_last_primary(case.original, name):
         return cause
-    return replace(cause, first=describe_comparison(node), remedy=f"resource force-promote {rsc.top().id} {node}")
+    return replace(cause, first=describe_comparison(node), remedy=Remedy("resource force-promote", rsc.top().id, node))
 
 
 def describe_comparison(node: str) -> str:
@@ -143,7 +145,7 @@ def _threshold(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
         what = failure or f"{name} failed to start on {node.name}"
         text = f"{what}; a failed start is not tried there again (start-failure-is-fatal)"
         id = case.node_pair(node, f"fail-count-{name}#start_", f"fail-count-{worst.id}#start_")[0] or id
-    remedy, first = f"resource cleanup {name} {node.name}", _repair(operation, failure, worst)
+    remedy, first = Remedy("resource cleanup", name, node.name), _repair(operation, failure, worst)
     return Cause(
         kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first, failed=name, failure=failure
     )

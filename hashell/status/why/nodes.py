@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.cib.node_kinds import remote_nodes
+from hashell.model.hints import Remedy
 from hashell.model.wait_reasons import WaitReason
 from hashell.status.dashboard.board_builder import build_board, find_connection_attempt
 from hashell.status.dashboard.recent_fencing import find_causes
@@ -110,7 +111,7 @@ def explain_voter(name: str, *, here: bool, is_excluded: bool = False) -> Explan
     missed = Cause(kind="offline", node=name, text="the cluster is missing this node's quorum vote")
     if is_excluded:
         missed = replace(missed, text=f"{name} is running but outside the membership")
-    missed = replace(missed, remedy="corosync status" if is_excluded else f"cluster start {name}")
+    missed = replace(missed, remedy="corosync status" if is_excluded else Remedy("cluster start", name))
     answer = Answer(question="state", text=text, causes=() if here else (missed,))
     return Explanation(resource="", node=name, answers=(answer,))
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.model.values.scores import score_text
 from hashell.stack.pengine import INF, is_node_available
 from hashell.stack.pengine.decision_log import Kind
@@ -124,7 +125,7 @@ def not_there_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> lis
         return negative_contributions(case, rsc, node) or [Cause(kind="score", node=node.name, value=own, text=text)]
     if (chosen := rsc.next_node) is None:
         return []
-    better, remedy = score_on(rsc, chosen), f"resource move {rsc.top().display_id()} {node.name}"
+    better, remedy = score_on(rsc, chosen), Remedy("resource move", rsc.top().display_id(), node.name)
     if better == own:
         return [Cause(kind="tie", node=node.name, text=_tie(case, rsc, chosen, node, own), remedy=remedy)]
     if better < own:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
@@ -156,7 +157,7 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
     if parse_role(rsc.meta.get("target-role")) == Role.UNPROMOTED:
         id, owner = case.pair(rsc, "target-role")
         text = f"the target-role of {(owner or clone).display_id()} is Unpromoted"
-        return [Cause(kind="target-role", id=id, text=text, remedy=f"resource promote {clone.id}")]
+        return [Cause(kind="target-role", id=id, text=text, remedy=Remedy("resource promote", clone.id))]
     for constraint in clone.ticket_constraints:
         if constraint.role == Role.PROMOTED and (not constraint.ticket.granted or constraint.ticket.standby):
             return [ticket_cause(case, clone, constraint.id)]
@@ -169,7 +170,7 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
     if (score := instance.promotion_priority) < 0:
         negative = [cause for cause in scores if (cause.value or 0) < 0]
         if negative and _is_disowned_by_paf(case, clone, node):
-            remedy = f"resource force-promote {clone.id} {node.name}"
+            remedy = Remedy("resource force-promote", clone.id, node.name)
             return [replace(negative[0], remedy=remedy), *negative[1:]]
         if negative:
             return [replace(cause, remedy=constraint_remedy(case, cause.id, rsc)) for cause in negative]
@@ -177,7 +178,8 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
             if not rsc.active_nodes and is_start_blocked(rsc):
                 text = "its agent sets a promotion score only after the start, which is blocked"
                 return [Cause(kind="no-promotion-score", node=node.name, text=text)]
-            text, remedy = f"its agent has set no promotion score on {node.name}", f"history resource {rsc.xml_id()}"
+            text = f"its agent has set no promotion score on {node.name}"
+            remedy = Remedy("history resource", rsc.xml_id())
             return [Cause(kind="no-promotion-score", node=node.name, text=text, remedy=remedy)]
         text = f"its promotion score is {score_text(score)}"
         return [Cause(kind="promotion-score", node=node.name, value=score, text=text, because=tuple(scores))]
@@ -207,7 +209,7 @@ def _outdated_cause(case: SchedulerDecisions, rsc: Resource, node: Node) -> Caus
     text = f"{' and '.join(holders) or 'no node'} {'have' if len(holders) > 1 else 'has'} the current data of {name}"
     text += f", while the replica on {node.name} may be outdated"
     nodes = [each for each in case.ws.nodes if each.name in holders]
-    remedy = f"resource force-promote {clone.id} {node.name}" if node in rsc.active_nodes else ""
+    remedy = Remedy("resource force-promote", clone.id, node.name) if node in rsc.active_nodes else ""
     if not nodes:  # none can return
         return Cause(kind="outdated-data", node=node.name, text=text, remedy=remedy)
     is_placed = any(leaf.next_node in nodes for leaf in clone.leaves())
@@ -232,14 +234,14 @@ def _promoted_max_cause(case: SchedulerDecisions, instance: Resource, node: Node
     id, _ = case.pair(clone, "promoted-max")
     most = clone.clone.promoted_max
     if not most:
-        remedy = f"resource meta {clone.id} set promoted-max 1"
+        remedy = Remedy("resource meta", clone.id, "set", "promoted-max", "1")
         return Cause(kind="promoted-max", id=id, remedy=remedy, text="promoted-max=0 allows no promoted instance")
     promoted = (leaf.assigned_node for leaf in clone.leaves() if leaf.next_role == Role.PROMOTED)
     winners = list(dict.fromkeys(entry.node for entry in promoted if entry is not None))
     where = ", ".join(winner.name for winner in winners)
     if winners and all(winner.maintenance for winner in winners):
         text = f"promoted-max={most}, and the instance on {where} keeps the role while its node is in maintenance"
-        return Cause(kind="promoted-max", id=id, remedy=f"node ready {winners[0].name}", text=text)
+        return Cause(kind="promoted-max", id=id, remedy=Remedy("node ready", winners[0].name), text=text)
     rivals = (each for each in clone.children if any(leaf.next_role == Role.PROMOTED for leaf in each.leaves()))
     weakest = min(rivals, key=lambda each: each.promotion_priority, default=None)
     if weakest is None or weakest.promotion_priority < instance.promotion_priority:
@@ -249,4 +251,4 @@ def _promoted_max_cause(case: SchedulerDecisions, instance: Resource, node: Node
         score = score_text(instance.promotion_priority)
         text = f"promoted-max={most}, and both have the promotion score {score}: {_describe_tie(weakest)}"
     # Do not suggest a higher limit, which would give a database two primaries.
-    return Cause(kind="promoted-max", id=id, remedy=f"resource move {clone.id} {node.name}", text=text)
+    return Cause(kind="promoted-max", id=id, remedy=Remedy("resource move", clone.id, node.name), text=text)

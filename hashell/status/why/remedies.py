@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable
 from enum import IntEnum
 from typing import NamedTuple
@@ -17,6 +16,7 @@ from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.edit.objects import delete
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
+from hashell.model.hints import Remedy
 from hashell.model.values.ids import base_name
 from hashell.status.simulation.cleanup import members, without_failures
 from hashell.status.simulation.recorder import as_if_up
@@ -28,8 +28,8 @@ class Harm(IntEnum):
     REPAIR, CLEANUP, PLACEMENT, LAST_RESORT = range(4)
 
 
-class Remedy(NamedTuple):
-    """A kind of suggested command.
+class Effect(NamedTuple):
+    """What the remedies with one action do.
 
     `edit` takes a CIB and the command's arguments, and either edits the CIB or returns a new one. It is None if the
     command's result depends on more than the CIB. `cost` says what a last resort gives up, with the arguments as `{0}`.
@@ -67,48 +67,48 @@ def _colocate(cib: Cib, id: str, _: str, name: str, primary: str) -> None:
 
 
 #: By the first two words of the command.
-_REMEDIES = {
-    "resource start": Remedy(lambda cib, name: set_target_role(cib, name, "Started")),
-    "resource promote": Remedy(lambda cib, name: set_promotion(cib, name, "Promoted")),
-    "resource manage": Remedy(lambda cib, name: set_meta(cib, name, "is-managed", "true")),
-    "resource maintenance": Remedy(lambda cib, name, _: set_meta(cib, name, "maintenance", "false")),
-    "maintenance off": Remedy(lambda cib: set_option(cib, "maintenance-mode", "false")),
-    "configure property": Remedy(lambda cib, pair: set_option(cib, *pair.split("="))),
-    "cluster start": Remedy(lambda cib, node: as_if_up(cib.root, [node])[0]),
-    "node online": Remedy(lambda cib, node: clear_node_attribute(cib, node, "standby")),
-    "node ready": Remedy(lambda cib, node: clear_node_attribute(cib, node, "maintenance")),
-    "node attribute": Remedy(lambda cib, node, _, name, value=None: set_node_attribute(cib, node, name, value)),
-    "node status-attr": Remedy(lambda cib, node, _, name: set_transient(cib.root, node, name, None)),
-    "resource cleanup": Remedy(_forget, Harm.CLEANUP),
-    "resource refresh": Remedy(_forget, Harm.CLEANUP),
-    "resource rebuild": Remedy(_forget, Harm.CLEANUP),
-    "resource restart": Remedy(lambda cib, name: _erase_history(cib.root, name), Harm.CLEANUP),
-    "resource clear": Remedy(relocation.clear, Harm.CLEANUP),
-    "resource move": Remedy(_move, Harm.PLACEMENT),
-    "resource meta": Remedy(lambda cib, name, _, key, value: set_meta(cib, name, key, value), Harm.PLACEMENT),
-    "configure location": Remedy(_allow, Harm.PLACEMENT),
-    "configure colocation": Remedy(_colocate, Harm.PLACEMENT),
-    "site ticket": Remedy(lambda cib, verb, id: put_ticket(cib.root, id, ticket_attributes(verb, 0)), Harm.PLACEMENT),
-    "node utilization": Remedy(
+_EFFECTS = {
+    "resource start": Effect(lambda cib, name: set_target_role(cib, name, "Started")),
+    "resource promote": Effect(lambda cib, name: set_promotion(cib, name, "Promoted")),
+    "resource manage": Effect(lambda cib, name: set_meta(cib, name, "is-managed", "true")),
+    "resource maintenance": Effect(lambda cib, name, _: set_meta(cib, name, "maintenance", "false")),
+    "maintenance off": Effect(lambda cib: set_option(cib, "maintenance-mode", "false")),
+    "configure property": Effect(lambda cib, pair: set_option(cib, *pair.split("="))),
+    "cluster start": Effect(lambda cib, node: as_if_up(cib.root, [node])[0]),
+    "node online": Effect(lambda cib, node: clear_node_attribute(cib, node, "standby")),
+    "node ready": Effect(lambda cib, node: clear_node_attribute(cib, node, "maintenance")),
+    "node attribute": Effect(lambda cib, node, _, name, value=None: set_node_attribute(cib, node, name, value)),
+    "node status-attr": Effect(lambda cib, node, _, name: set_transient(cib.root, node, name, None)),
+    "resource cleanup": Effect(_forget, Harm.CLEANUP),
+    "resource refresh": Effect(_forget, Harm.CLEANUP),
+    "resource rebuild": Effect(_forget, Harm.CLEANUP),
+    "resource restart": Effect(lambda cib, name: _erase_history(cib.root, name), Harm.CLEANUP),
+    "resource clear": Effect(relocation.clear, Harm.CLEANUP),
+    "resource move": Effect(_move, Harm.PLACEMENT),
+    "resource meta": Effect(lambda cib, name, _, key, value: set_meta(cib, name, key, value), Harm.PLACEMENT),
+    "configure location": Effect(_allow, Harm.PLACEMENT),
+    "configure colocation": Effect(_colocate, Harm.PLACEMENT),
+    "site ticket": Effect(lambda cib, verb, id: put_ticket(cib.root, id, ticket_attributes(verb, 0)), Harm.PLACEMENT),
+    "node utilization": Effect(
         lambda cib, node, _, name, value: set_node_attribute(cib, node, name, value, tag="utilization"),
         Harm.LAST_RESORT,
         "overcommits {0}, unless it really has {2}={3}",
     ),
-    "configure delete": Remedy(lambda cib, id: delete(cib, [id]), Harm.LAST_RESORT, "gives up the constraint {0}"),
-    "resource force-promote": Remedy(None, Harm.LAST_RESORT, "loses any write that the replica on {1} lacks"),
-    "node fence": Remedy(None, Harm.LAST_RESORT, "ends everything that still runs on {0}"),
-    "node clearstate": Remedy(None, Harm.LAST_RESORT, "risks data corruption, unless {0} is really off"),
+    "configure delete": Effect(lambda cib, id: delete(cib, [id]), Harm.LAST_RESORT, "gives up the constraint {0}"),
+    "resource force-promote": Effect(None, Harm.LAST_RESORT, "loses any write that the replica on {1} lacks"),
+    "node fence": Effect(None, Harm.LAST_RESORT, "ends everything that still runs on {0}"),
+    "node clearstate": Effect(None, Harm.LAST_RESORT, "risks data corruption, unless {0} is really off"),
 }
 
 
-def parse_remedy(command: str) -> tuple[Remedy, list[str]]:
-    """Return the kind of a suggested command, and its arguments. A command that only shows something is harmless."""
-    words = shlex.split(command)
-    return _REMEDIES.get(" ".join(words[:2]), Remedy()), words[2:]
+def find_effect(remedy: str) -> tuple[Effect, tuple[str, ...]]:
+    """Return the effect of a remedy, and its arguments. One that only shows something is harmless."""
+    words = Remedy(remedy).words
+    return _EFFECTS.get(" ".join(words[:2]), Effect()), words[2:]
 
 
 def apply_remedy(root: etree._Element, command: str) -> etree._Element:
     """Return the CIB after a suggested command, which may be `root` itself, edited. Raises HashellError."""
-    remedy, arguments = parse_remedy(command)
-    result = remedy.edit(Cib(root), *arguments) if remedy.edit is not None else None
+    effect, arguments = find_effect(command)
+    result = effect.edit(Cib(root), *arguments) if effect.edit is not None else None
     return root if result is None else result

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.node_names import natural_sort_key
@@ -383,7 +384,7 @@ def explain_unmatched_rules(case: SchedulerDecisions, rsc: Resource, node: Node 
         id, rule = location_name(case, location.id)
         if is_rule_expired(element, case.ws.now):
             text = f"the constraint's rule has expired: {rule}"
-            cause = Cause(kind="rule-expired", id=id, text=text, remedy=f"configure delete {id}")
+            cause = Cause(kind="rule-expired", id=id, text=text, remedy=Remedy("configure delete", id))
         else:
             said, nodes = (f"does not match on {node.name}", [node]) if node else ("matches no node", case.ws.nodes)
             values = (describe_value(case.ws, name, nodes) for name in dict(list_tests(element)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.hints import Remedy
 from hashell.model.values.scalars import boolean, is_true
 from hashell.stack.pengine import MultiplyActive, QuorumPolicy, Role, Variant, effective_quorum_policy, parse_role
 from hashell.stack.pengine.decision_log import Kind
@@ -33,7 +34,7 @@ def target_cause(case: SchedulerDecisions, rsc: Resource) -> Cause | None:
     id, owner = case.pair(rsc, "target-role")
     whose = "its target-role" if owner is None or owner is rsc else f"the target-role of {owner.id}"
     default = " by rsc_defaults" if owner is None else ""
-    remedy = f"resource start {(owner or rsc).display_id()}"
+    remedy = Remedy("resource start", (owner or rsc).display_id())
     return Cause(kind="target-role", id=id, text=f"{whose} is Stopped{default}", remedy=remedy)
 
 
@@ -57,7 +58,7 @@ def unmanaged_causes(case: SchedulerDecisions, rsc: Resource) -> list[Cause]:
         if case.facts(each, Kind.MULTIPLE):
             cause = multiple_active_cause(each)
             text = f"{cause.text}: stop the service manually on all but one node, then refresh the resource"
-            found.append(replace(cause, text=text, remedy=f"resource refresh {each.display_id()}"))
+            found.append(replace(cause, text=text, remedy=Remedy("resource refresh", each.display_id())))
     if case.ws.in_maintenance:
         text = "the whole cluster is in maintenance (maintenance-mode=true)"
         found.append(_by_option(case, "maintenance-mode", "maintenance-mode", text, "maintenance off"))

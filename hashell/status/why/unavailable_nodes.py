@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.client.fencing.gaps import find_fencing_gaps_at
+from hashell.model.hints import Remedy
 from hashell.model.operation.unfinished import find_stops_delaying_join
 from hashell.status.dashboard.notices import describe_pending_node
 from hashell.status.dc_waits import describe_postponement
@@ -31,7 +32,7 @@ def node_causes(case: SchedulerDecisions, node: Node, *, with_health: bool = Fal
     if not node.online and node.name in case.excluded:
         return [_describe(node, "offline", "is running but outside the membership", "corosync status")]
     if not node.online:
-        return [_describe(node, "offline", "is offline", f"cluster start {node.name}")]
+        return [_describe(node, "offline", "is offline", Remedy("cluster start", node.name))]
     found = [_describe(node, "shutdown", "is shutting down")] if node.shutdown else []
     if node.pending:
         found.append(_explain_pending(case, node))
@@ -41,7 +42,7 @@ def node_causes(case: SchedulerDecisions, node: Node, *, with_health: bool = Fal
         )
     elif node.standby:
         id, _ = case.node_pair(node, "standby")
-        found.append(_describe(node, "standby", "is in standby", f"node online {node.name}", id))
+        found.append(_describe(node, "standby", "is in standby", Remedy("node online", node.name), id))
     if node.maintenance:
         found.append(maintenance(case, node))
     if with_health and not found and is_banned_by_health(case.ws, node):
@@ -52,7 +53,7 @@ def node_causes(case: SchedulerDecisions, node: Node, *, with_health: bool = Fal
 
 def maintenance(case: SchedulerDecisions, node: Node) -> Cause:
     id, _ = case.node_pair(node, "maintenance")
-    return _describe(node, "node-maintenance", "is in maintenance", f"node ready {node.name}", id)
+    return _describe(node, "node-maintenance", "is in maintenance", Remedy("node ready", node.name), id)
 
 
 def _describe(node: Node, kind: str, state: str, remedy: str = "", id: str = "") -> Cause:
@@ -63,7 +64,7 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
     fencing = next((a for a in case.ws.actions if a.task == "stonith" and a.node is node), None)
     reason = f" ({fencing.reason})" if fencing is not None and fencing.reason else ""
     said = f"{node.name} is unclean{reason} and may still be running resources"
-    confirm = f"node clearstate {node.name}"
+    confirm = Remedy("node clearstate", node.name)
     devices = [leaf for leaf in case.leaves if leaf.fence_device]
     failed = {operation.get("rsc_id") for operation in case.ws.failed}
     broken = [leaf.id for leaf in devices if leaf.id in failed]
@@ -71,15 +72,15 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
     if case.ws.fencing_enabled and broken and not is_any_up and wait is None:
         name = broken[0]
         text = f"{said}; its fence device {name} is not running"
-        return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
+        return Cause(kind="unclean", node=node.name, text=text, remedy=Remedy("why", name))
     gap = find_fencing_gaps_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
     if gap is not None and gap.device and case.ws.quorate:
-        remedy = f"resource {'constraints' if gap.barred else 'start'} {gap.device}"
+        remedy = Remedy(f"resource {'constraints' if gap.barred else 'start'}", gap.device)
         return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {gap}", remedy=remedy)
     bare = gap is not None and not gap.device
     if wait is not None and not bare:
         text = f"{said}; {describe_postponement(wait)}"
-        return Cause(kind="unclean", node=node.name, text=text, remedy=f"node fence {node.name}")
+        return Cause(kind="unclean", node=node.name, text=text, remedy=Remedy("node fence", node.name))
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
         text = f"{said}; it is being fenced (`status` shows any fencing failure)"
         if retry := case.fencing_retries.get(node.name):
@@ -109,7 +110,7 @@ def _unclean(case: SchedulerDecisions, node: Node) -> Cause:
 def _guest(node: Node) -> list[Cause]:
     launcher = node.remote.launcher if node.remote is not None else None
     if launcher is not None and launcher.assigned_node is None:
-        return [_describe(node, "guest", f"is down because {launcher.id} is stopped", f"why {launcher.id}")]
+        return [_describe(node, "guest", f"is down because {launcher.id} is stopped", Remedy("why", launcher.id))]
     if not node.online and (node.remote is None or node.remote.assigned_node is None):
         return [Cause(kind="offline", node=node.name, text=f"{node.name} is a guest node that is not connected")]
     return []

@@ -6,7 +6,7 @@ changes the cluster.
 
 from __future__ import annotations
 
-from hashell.model.hints import translate_commands
+from hashell.model.hints import Advice
 from hashell.tui.key_bindings import Command, build_key_hints, find_key_hint
 
 COMMANDS: tuple[Command, ...] = (
@@ -68,4 +68,4 @@ def with_editor_keys(text: str, *, reviewed: bool = False) -> str:
     `configure commit force`.
     """
     ways = {**_KEY_HINTS, "configure commit force": "y"} if reviewed else _KEY_HINTS
-    return translate_commands(text, lambda command: find_key_hint(command, ways) or f"`{command}`")
+    return Advice(text).render(lambda command: find_key_hint(command, ways) or f"`{command}`")

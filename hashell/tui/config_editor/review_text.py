@@ -76,7 +76,9 @@ def review_text(
 def describe_risks(before: etree._Element, wanted: etree._Element, source: Source | None) -> list[str]:
     """Return the warnings that every commit announces, such as that it overrides a data record."""
     risks = find_commit_risks(before, wanted, source)
-    return [risk.as_question() if risk.hazard else "; ".join(filter(None, (risk.message, risk.hint))) for risk in risks]
+    return [
+        risk.as_question() if risk.hazard else "; ".join(filter(None, (risk.message, risk.advice))) for risk in risks
+    ]
 
 
 def deferred_effects_warning(wanted: etree._Element) -> str:

@@ -8,6 +8,7 @@ import os
 from collections.abc import Callable, Sequence
 
 from hashell.health.results import Check, State
+from hashell.model.hints import Advice
 from hashell.stack.launcher import python_command
 from hashell.status.dashboard.problem import Problem
 from hashell.tui.child_process import read_output
@@ -60,7 +61,5 @@ class HealthWatch:
 
 def _convert(check: Check) -> Problem:
     kind = "resource" if check.resource else "node" if check.node else "cluster"
-    advice = "; {} checks again and shows the remedy"
-    return Problem(
-        check.message, "cluster health", advice, kind, check.resource or check.node, check.node, severe=False
-    )
+    advice = Advice("`cluster health` checks again and shows the remedy")
+    return Problem(check.message, advice, kind, check.resource or check.node, check.node, severe=False)

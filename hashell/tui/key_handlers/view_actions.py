@@ -96,7 +96,7 @@ class ViewActions(ClusterActions):
             for problem in view.findings()
             if of_all
             or (tab == "problems" and _row_shows_problem(problem, row, problem.render_message(self.format_command)))
-            if problem.remedy != f"why {row.subject}"  # the page already shows this
+            if problem.remedy.words != ("why", row.subject)  # the page already shows this
         ]
         called = with_key if self.can_change else str
 

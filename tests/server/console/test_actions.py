@@ -1,10 +1,15 @@
 """The console's action menus."""
 
+import shlex
+
 import pytest
 
+from hashell.model.hints import Remedy
 from hashell.operations.actions import DECLARATIONS, Declaration
 from hashell.server.console.actions import Menus
-from hashell.status.dashboard.board import Board
+from hashell.status.dashboard.board import Board, NodeView
+from hashell.status.dashboard.notices import notices_of
+from hashell.tui.key_bindings import key_for
 from tests.server.console.test_overview import describe, find
 from tests.status.clusters import cluster
 from tests.status.dashboard.test_inactive_resources import dead, with_meta, without
@@ -34,8 +39,21 @@ def test_a_new_declaration_appears_in_the_menus_of_its_subject(monkeypatch):
 
 
 def test_a_remedy_becomes_a_button_only_if_the_button_does_the_same():
-    parse = Menus(Board(maintenance=True)).parse_remedy
-    assert parse("resource cleanup db node2") == {"action": "cleanup", "target": "db", "node": "node2"}
-    assert parse("maintenance off") == {"action": "maintenance-off", "target": "", "node": ""}
+    find_action = Menus(Board(maintenance=True)).find_action
+    assert find_action(Remedy("resource cleanup", "db", "node 2")) == {
+        "action": "cleanup",
+        "target": "db",
+        "node": "node 2",
+    }
+    assert find_action(Remedy("maintenance off")) == {"action": "maintenance-off", "target": "", "node": ""}
     for command in ("", "resource start a b", "resource cleanup --all", "node fence node1", "node online"):
-        assert parse(command) is None
+        assert find_action(Remedy(command)) is None
+
+
+def test_node_name_with_a_space_and_a_quote_reaches_every_front_end():
+    name = "bob's node"
+    board = Board(dc="n1", have_quorum=True, nodes=(NodeView(name, "1", "standby", standby=True),))
+    (notice,) = notices_of(board)
+    assert shlex.split(notice.remedy) == ["node", "online", name] and notice.remedy in notice.text
+    assert Menus(board).find_action(notice.remedy) == {"action": "online", "target": name, "node": ""}
+    assert f" on {name} " in notice.render_message(key_for)

@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.events import EventId
+from hashell.model.hints import Advice
 from hashell.operations.actions import Action
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
@@ -342,10 +343,12 @@ def test_start_time_comes_only_from_events_about_the_same_state() -> None:
     (first,) = add_start_times([notice], events)
     assert first.since == NOW - 40
     assert add_start_times([notice], [], [first])[0].since == NOW - 40
-    lost = Problem("power failed", "resource cleanup power", "", "resource", "power", since=5)
-    off = Problem("power is stopped", "resource start power", "", "resource", "power", since=90)
+    lost = Problem("power failed", Advice("`resource cleanup power`"), "resource", "power", since=5)
+    off = Problem("power is stopped", Advice("`resource start power`"), "resource", "power", since=90)
     assert add_start_times([off], [], [lost])[0].since == 90
-    gone = Problem("node3 was fenced and is offline", "cluster start node3", "", "node", "node3", "node3", since=5)
+    gone = Problem(
+        "node3 was fenced and is offline", Advice("`cluster start node3`"), "node", "node3", "node3", since=5
+    )
     assert add_start_times([replace(gone, since=90)], [], [gone])[0].since == 90  # it was back in between
 
 
@@ -379,7 +382,7 @@ def test_reason_for_a_stopped_service_ranks_above_a_recovered_failure() -> None:
         with_meta(stopped(cluster(), "db", 1_700_000_030), "db", "target-role", "Stopped"),
         cluster(standby=3),
     )
-    lost, over = (Problem(what, "", "", severe=what == "lost") for what in ("lost", "over"))
+    lost, over = (Problem(what, Advice(), severe=what == "lost") for what in ("lost", "over"))
     notices = [*notices_of(seen(standby)), *notices_of(seen(resting))]
     told = [each.what.partition(" is ")[0] for each in merge_by_urgency([lost, over], notices)]
     assert told == ["lost", "db", "over", "node3"]
@@ -452,7 +455,7 @@ def test_a_constraint_of_a_move_is_a_problem_only_once_the_move_is_over() -> Non
 
 def test_a_list_of_findings_has_every_problem_before_any_notice() -> None:
     resting = with_meta(stopped(cluster(), "db", 1_700_000_030), "db", "target-role", "Stopped")
-    findings = list_findings([Problem("a ban", "", "", severe=False)], notices_of(seen(resting)))
+    findings = list_findings([Problem("a ban", Advice(), severe=False)], notices_of(seen(resting)))
     assert [each.notice for each in findings] == [False, True]
 
 

@@ -58,4 +58,4 @@ def test_freeze_is_not_traded_for_a_lease_under_dlm(agent: str, is_advised: bool
         '<nvpair id="q" name="no-quorum-policy" value="freeze"/></cluster_property_set></crm_config><resources>'
         f'<primitive id="r" class="ocf" provider="pacemaker" type="{agent}"/></resources></configuration></cib>'
     )
-    assert ("no-quorum-policy=stop" in LeaseView("none").under(cib).remedy()) is is_advised
+    assert ("no-quorum-policy=stop" in LeaseView("none").under(cib).advise().remedy) is is_advised

@@ -38,15 +38,15 @@ def test_lease_is_expected_once_the_configuration_allows_it() -> None:
 
 
 def test_remedy_is_a_shell_command() -> None:
-    assert lease("primitive web IPaddr2 meta is-managed=no", LeaseView("held")).remedy() == "resource manage web"
-    assert lease("property maintenance-mode=on", LeaseView("held")).remedy() == "maintenance off"
-    assert not LeaseView("held").remedy() and not LeaseView("none", OTHER).remedy()
+    assert lease("primitive web IPaddr2 meta is-managed=no", LeaseView("held")).advise().remedy == "resource manage web"
+    assert lease("property maintenance-mode=on", LeaseView("held")).advise().remedy == "maintenance off"
+    assert not LeaseView("held").advise().remedy and not LeaseView("none", OTHER).advise().remedy
 
 
 def test_enabling_fencing_is_advised_only_with_a_device() -> None:
-    assert not lease("property stonith-enabled=false", LeaseView("held")).remedy()
+    assert not lease("property stonith-enabled=false", LeaseView("held")).advise().remedy
     device = "primitive power stonith:fence_embedded\nproperty stonith-enabled=false"
-    assert lease(device, LeaseView("held")).remedy() == "configure property stonith-enabled=true"
+    assert lease(device, LeaseView("held")).advise().remedy == "configure property stonith-enabled=true"
 
 
 def test_lost_nodes_count_as_blocked_only_with_a_lease() -> None:

@@ -11,7 +11,6 @@ from pathlib import Path
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
-from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.server.console.actions import Menus
 from hashell.status.assembly import assemble_status
@@ -117,9 +116,9 @@ class Incident:
         self.wait(lambda: self.find(pattern), 0.5)
         functions, problem = self._trace(lambda: self.find(pattern))
         known = {(each.kind, each.subject, each.severe) for each in self.read_status()}
-        lines = [_select(commands_in(problem.text), start) for start in commands]
-        if problem.remedy.startswith(_BUTTONS):
-            assert Menus(self.read_board()).parse_remedy(problem.remedy), f"no button for {problem.remedy}"
+        lines = [_select(problem.advice.remedies, start) for start in commands]
+        if problem.remedy.is_any(*_BUTTONS):
+            assert Menus(self.read_board()).find_action(problem.remedy), f"no button for {problem.remedy}"
         disruptions = self.cluster.judge.disruptions
         disruptions.clear()
         first()
@@ -184,6 +183,6 @@ class Incident:
         self.settle()
 
 
-def _select(printed: list[str], start: str) -> str:
+def _select(printed: Sequence[str], start: str) -> str:
     assert any(line.startswith(start) for line in printed), printed
     return next(line for line in printed if line.startswith(start))

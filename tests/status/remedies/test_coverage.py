@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections import Counter
 from pathlib import Path
 
 import pytest
 
+from hashell.model.hints import commands_in
 from hashell.shell.command_traits import classify_command
 from tests.status.remedies import test_following
-from tests.status.remedies.sources import find_suggestions, list_modules
+from tests.status.remedies.sources import PACKAGE, find_suggestions, list_modules
 
 TESTS = Path(__file__).parents[2]
 _LIVE = "status/remedies/test_following_live.py::test_"
@@ -76,6 +78,7 @@ ELSEWHERE = [
 NOT_ADVICE = [
     "absent_nodes._REJECTIONS: node id",
     "missing_nodes.explain_absences: cluster start",  # withdraws that advice
+    "problem_detection._not_running_problems: resource cleanup",  # recognizes that remedy
     *["failures.describe_hold: resource guard"] * 3,  # names the cause
 ]
 
@@ -100,14 +103,27 @@ def test_named_test_exists(suggestion: str, test: str) -> None:
     assert name in functions, suggestion
 
 
+def test_no_advice_formats_an_argument_into_a_command() -> None:
+    """Only `Remedy` and `Advice` quote arguments."""
+    found = [
+        f"{path.name}:{node.lineno}"
+        for path in {*list_modules(), *PACKAGE.glob("health/*.py")}
+        for node in ast.walk(ast.parse(path.read_text()))
+        if isinstance(node, ast.JoinedStr)
+        if any(re.search("{.*}", command) for command in commands_in(ast.unparse(node)))
+    ]
+    assert found == []
+
+
 def test_new_remedy_is_found_wherever_it_is_worded() -> None:
     source = '''
 _TABLE = {"kind": "cluster stop {node}"}
 
 def report(name):
     """Mentions `node standby`."""
-    yield Problem(f"resource {name} is odd, somehow", f"resource restart {name}", "; or run `node fence n1`")
-    yield Problem("odd", "corosync status", "; {} shows why")
+    restart = Remedy("resource restart", name)
+    yield Problem(f"resource {name} is odd, somehow", Advice("run {}, or `node fence {}`", restart, name))
+    yield Problem("odd", Advice("`corosync status` shows why"))
 '''
     expected = ["new._TABLE: cluster stop", "new.report: resource restart", "new.report: node fence"]
     assert list_changing("new", source) == expected

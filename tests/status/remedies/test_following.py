@@ -170,7 +170,7 @@ def test_unhealthy_node(begin):
 # -- failures of resources ---------------------------------------------------------------------------------------
 
 
-@follows("failure_messages.group_failure_problems: resource cleanup")
+@follows("failure_messages.advise_on_failure: resource cleanup")
 def test_recovered_failure(begin):
     incident = begin()
     incident.find_holder("a").machine.ends("a")
@@ -183,7 +183,7 @@ def test_degraded_result(begin):
     incident.follow("monitor of a failed", "resource cleanup", first=repair)
 
 
-@follows("problem_detection._failed_resource_problems: resource cleanup")
+@follows("failure_messages.advise_on_failure: resource cleanup")
 def test_blocked_resource(begin):
     incident = begin(with_operation('<op id="a-stop" name="stop" interval="0" on-fail="block"/>'))
     repair = incident.break_agent(OcfCode.UNKNOWN_ERROR, is_job("a", "stop"))

@@ -14,6 +14,7 @@ import pytest
 
 from hashell.client.sources import FileSource
 from hashell.lightclass import replace
+from hashell.model.hints import Advice
 from hashell.operations.actions import Action
 from hashell.status.dashboard.problem import Problem
 from hashell.tui import endpoints
@@ -99,9 +100,9 @@ async def test_who_listens_is_told_by_which_node_the_cluster_is_looked_at(monkey
 
 
 def test_a_problem_that_goes_on_is_neither_new_nor_solved_and_a_notice_is_told_once() -> None:
-    failed = Problem("db died on node2", "resource cleanup db", "; {} forgets it", "resource", "db", "node2")
+    failed = Problem("db died on node2", Advice("`resource cleanup db` forgets it"), "resource", "db", "node2")
     again = replace(failed, what="db died 2 times on node2")
-    left = Problem("node3 still has a b", "node online node3", "", "node", "node3", severe=False, notice=True)
+    left = Problem("node3 still has a b", Advice(), "node", "node3", severe=False, notice=True)
     assert list(changed_lines([], [failed, left])) == [
         "New problem: db died on node2; `resource cleanup db` forgets it.",
         "Notice: node3 still has a b.",
@@ -325,7 +326,7 @@ async def test_the_log_as_a_script_takes_back_nothing_else(tmp_path: Path, monke
 
 
 def test_countdown_is_read_once_and_its_expiry_solves_nothing() -> None:
-    held = Problem("fenced in 5 s", "node fence n1", "; {}", "node", "n1", "n1", has_countdown=True)
-    expired = Problem("waiting to be fenced", "node clearstate n1", "; {}", "node", "n1", "n1")
+    held = Problem("fenced in 5 s", Advice("`node fence n1`"), "node", "n1", "n1", has_countdown=True)
+    expired = Problem("waiting to be fenced", Advice("`node clearstate n1`"), "node", "n1", "n1")
     assert not [*changed_lines([held], [replace(held, what="fenced in 4 s")])]
     assert len([*changed_lines([held], [expired])]) == len([*changed_lines([held], [])]) == 1

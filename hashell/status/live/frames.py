@@ -20,6 +20,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.faults import ActiveFault
+from hashell.model.hints import Advice, Remedy
 from hashell.model.replica_state import Replica
 from hashell.model.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
@@ -43,6 +44,21 @@ KEEPALIVE_FRAME = b"\0"
 _DEFERRED_TYPES = (ActiveFault, LeaseView, NodeLists, Problem, Replica, RingView, StorageReport, SurvivorState, Wait)
 
 
+def _encode(state: DaemonState) -> str:
+    """Return the state as JSON. A problem has its remedy, and its advice as a suffix with {} for that remedy."""
+    data = to_json(state)
+    for fields, problem in zip(data["failed_checks"], state.failed_checks):
+        fields |= {"remedy": problem.remedy, "advice": problem.advice.after("").replace(f"`{problem.remedy}`", "{}", 1)}
+    return json.dumps(data)
+
+
+def _decode(text: str) -> DaemonState:
+    data = json.loads(text)
+    for fields in data.get("failed_checks", ()):
+        fields["advice"] = Advice(fields["advice"].removeprefix("; "), Remedy(fields["remedy"]))
+    return from_json(DaemonState, data, _DEFERRED_TYPES)
+
+
 def cib_frame(cib: etree._Element) -> bytes:
     return etree.tostring(cib) + b"\0"
 
@@ -56,7 +72,7 @@ def state_frame(shot: Snapshot) -> bytes:
         moment = datetime.datetime.fromtimestamp(clamp_epoch(event.when), datetime.UTC)
         root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
     add_ring(root, daemons.ring)
-    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = json.dumps(to_json(daemons))
+    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = _encode(daemons)
     return etree.tostring(root) + b"\0"
 
 
@@ -66,9 +82,9 @@ def decode_state(root: etree._Element) -> DaemonState | None:
     if element is None:
         return None
     try:
-        state = from_json(DaemonState, json.loads(element.text or ""), _DEFERRED_TYPES)
+        state = _decode(element.text or "")
         offset = time.monotonic() - float(element.get("clock", ""))
-    except (ValueError, RecursionError):
+    except (ValueError, RecursionError, AttributeError, KeyError, TypeError):
         return None
     if state.membership.survivor is None:
         return state

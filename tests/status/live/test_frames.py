@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 
 import pytest
@@ -10,10 +11,12 @@ from lxml import etree
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.hints import Advice
 from hashell.model.survivor_record import SurvivorRecord, SurvivorState
 from hashell.model.text.xml_format import parse
 from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.daemon_state import DaemonState
+from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.live.frames import (
     KEEPALIVE_FRAME,
@@ -94,3 +97,11 @@ def test_start_alone_countdown_does_not_depend_on_the_senders_uptime() -> None:
     frame.find("daemons").set("clock", "130")
     before, state, after = time.monotonic(), decode_state(frame), time.monotonic()
     assert before - 30.001 <= state.membership.survivor[1].began <= after - 29.999
+
+
+def test_failed_check_has_the_form_that_release_1_5_reads_and_writes() -> None:
+    state = DaemonState(failed_checks=(Problem("the clocks differ", Advice("`cluster health` checks again")),))
+    frame = send(state)
+    (fields,) = json.loads(frame.findtext("daemons"))["failed_checks"]
+    assert (fields["remedy"], fields["advice"]) == ("cluster health", "; {} checks again")
+    assert decode_state(frame) == state

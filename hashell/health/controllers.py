@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 
 from hashell.health.context import Context
 from hashell.health.results import Check, State
+from hashell.model.hints import Advice
 from hashell.settings import NodeSettings
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.ipc.client import IpcError
@@ -31,7 +32,7 @@ def check_controllers(context: Context) -> Iterator[Check]:
         yield Check("controller", State.UNKNOWN, f"the controller on {node} did not report its state", node=node)
     for node in (node for node, state in states.items() if state == _RECOVERY):
         message = f"the controller on {node} is in {_RECOVERY} and refuses the DC's actions"
-        advice = f"restart its controller or fence it with `node fence {node}`"
+        advice = Advice("restart its controller or fence it with `node fence {}`", node)
         yield Check("controller", State.PROBLEM, message, advice, node)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from lxml.etree import _Element
 
 from hashell.lightclass import replace
+from hashell.model.hints import Advice
 from hashell.model.replica_list import find_current_nodes
 from hashell.model.replica_state import Finding, Replica, State, list_asking_nodes
 from hashell.model.values.ids import base_name
@@ -79,8 +80,8 @@ def _label(finding: Finding) -> str:
 
 
 def _build_problem(clone: str, node: str, predicate: str) -> Problem:
-    what, remedy = f"{clone} on {node} {predicate}".removesuffix(": "), f"why {clone} {node}"
-    return Problem(what, remedy, "; {} shows details", "resource", clone, node, severe=False)
+    what = f"{clone} on {node} {predicate}".removesuffix(": ")
+    return Problem(what, Advice("`why {} {}` shows details", clone, node), "resource", clone, node, severe=False)
 
 
 def _check_finding(board: Board, clone: str, node: str, finding: Finding, has_primary: bool) -> Iterator[Problem]:

@@ -19,6 +19,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.faults import ActiveFault
+from hashell.model.hints import Advice, Remedy
 from hashell.model.replica_state import Replica
 from hashell.model.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
@@ -39,6 +40,21 @@ KEEPALIVE_FRAME = b"\0"
 _DEFERRED_TYPES = (ActiveFault, LeaseView, NodeLists, Problem, Replica, RingView, StorageReport, SurvivorState, Wait)
 
 
+def _encode(state: DaemonState) -> str:
+    """Return the state as JSON. A problem has its remedy, and its advice as a suffix with {} for that remedy."""
+    data = to_json(state)
+    for fields, problem in zip(data["failed_checks"], state.failed_checks):
+        fields |= {"remedy": problem.remedy, "advice": problem.advice.after("").replace(f"`{problem.remedy}`", "{}", 1)}
+    return json.dumps(data)
+
+
+def _decode(text: str) -> DaemonState:
+    data = json.loads(text)
+    for fields in data.get("failed_checks", ()):
+        fields["advice"] = Advice(fields["advice"].removeprefix("; "), Remedy(fields["remedy"]))
+    return from_json(DaemonState, data, _DEFERRED_TYPES)
+
+
 def cib_frame(cib: etree._Element) -> bytes:
     return etree.tostring(cib) + b"\0"
 
@@ -46,7 +62,7 @@ def cib_frame(cib: etree._Element) -> bytes:
 def state_frame(shot: Snapshot) -> bytes:
     """Encode the daemons' state in a snapshot as a frame."""
     root = etree.Element("fence_history")  # the tag that release 1.5 expects
-    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = json.dumps(to_json(shot.daemons))
+    etree.SubElement(root, "daemons", clock=str(time.monotonic())).text = _encode(shot.daemons)
     return etree.tostring(root) + b"\0"
 
 
@@ -56,9 +72,9 @@ def decode_state(root: etree._Element) -> DaemonState | None:
     if element is None:
         return None
     try:
-        state = from_json(DaemonState, json.loads(element.text or ""), _DEFERRED_TYPES)
+        state = _decode(element.text or "")
         offset = time.monotonic() - float(element.get("clock", ""))
-    except (ValueError, RecursionError):
+    except (ValueError, RecursionError, AttributeError, KeyError, TypeError):
         return None
     if state.membership.survivor is None:
         return state

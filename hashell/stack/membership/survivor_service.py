@@ -15,7 +15,7 @@ from hashell.stack.membership.effects import StartAlone, StoreSurvivorRecord
 from hashell.stack.membership.ring_host import RingHost
 
 # The attempt is a client of the other daemons, like `cluster unblock`, so it is a program rather than an import.
-_PROGRAM = "hashell.health.start_alone"
+_PROGRAM = "hashell.operations.start_alone"
 _POLL_SECONDS = 0.5
 
 log = logging.getLogger("membership")

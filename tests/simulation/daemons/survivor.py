@@ -57,7 +57,7 @@ class SurvivorIo:
         self._after(0.001, lambda: self._call(lambda ring: ring.survivor.stored(error)))
 
     def _attempt(self) -> None:
-        """Do what `hashell.health.start_alone` does, with the real decision and the real fencer."""
+        """Do what `hashell.operations.start_alone` does, with the real decision and the real fencer."""
         node, ring = self._node, self._net.node(self._node.id)
         manager, fencer = node.processes.get("cib"), node.processes.get("stonithd")
         if ring.quorate or not (manager and manager.ready and fencer and fencer.ready):

@@ -111,6 +111,11 @@ class Context(ABC):
         """Return the cluster connection, opened on first use. Raises HashellError."""
         return self.connection.cluster()
 
+    def disconnect(self) -> None:
+        """Close the cluster connection, which the next request opens again, and forget the risks seen so far."""
+        self.forget_risks()
+        self.connection.end()
+
     def base_environ(self) -> dict[str, str]:
         """Return the environment without CIB_shadow, so that it selects the cluster itself."""
         return {name: value for name, value in self.connection.environ().items() if name != "CIB_shadow"}

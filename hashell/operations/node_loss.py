@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from hashell.grammar.edit.nvpairs import set_parameter
 from hashell.grammar.editable_cib import Cib
 from hashell.lightclass import replace
 from hashell.model.cib.node_kinds import NodeKind
+from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.early_failover import running_histories
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
@@ -31,6 +33,7 @@ from hashell.status.time_formats import host_now
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.operations.harm import Risk
     from hashell.status.membership.queries import Quorum
 
 
@@ -148,3 +151,16 @@ def _prevent_recovery(cib: Cib, names: Collection[str]) -> None:
     for resource, _ in active:
         if resource not in surviving and cib.find(resource) is not None:
             set_parameter(cib, resource, "target-role", "Stopped", tag="meta_attributes")
+
+
+def confirm_switchovers(context: Context, cib: _Element, names: Sequence[str]) -> None:
+    """Raise HashellError if a primary on the nodes has no ready successor, unless the user accepts that."""
+    from hashell.operations.switchover import find_unready_successors
+
+    risks: list[Risk] = []
+    with suppress(HashellError):  # a configuration that the scheduler rejects must not prevent a stop
+        after = Cib(deepcopy(cib))
+        for name in set(names).intersection(after.node_names()):
+            enable_node_attribute(after, name, "standby")
+        risks += find_unready_successors(cib, after.root, context.target)
+    context.confirm_risks(risks)

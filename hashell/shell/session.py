@@ -442,6 +442,9 @@ class Session(Context):
             self.tell(Warned(message=f"the change was applied, but cannot be rolled back: {cluster.unrecorded}"))
         self.connection.end()
 
+    def disconnect(self) -> None:
+        self.end_line()
+
     def close(self) -> None:
         self.end_line()
         self.connection.close()

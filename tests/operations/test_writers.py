@@ -20,7 +20,7 @@ WRITERS = {
     "client/live_cluster.py": (5, "the transport; tickets, removed nodes and the term are no configuration"),
     "operations/move.py": (3, "adds and removes the constraints of one move, whose risks `Runner` has announced"),
     "operations/restart.py": (4, "sets and restores target-role"),
-    "shell/commands/cluster/drill.py": (1, "sets the time of the last drill"),
+    "operations/drill.py": (1, "sets the time of the last drill"),
     "deploy/tokens.py": (1, "sets the list of revoked tokens"),
     "deploy/secrets/cluster_secrets.py": (1, "sets one parameter, and the bans of nodes that lack its value"),
     "deploy/sbd/fence_resources.py": (5, "edits fence devices; `sbd purge` announces its risks first"),

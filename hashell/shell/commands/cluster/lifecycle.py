@@ -25,12 +25,7 @@ from hashell.operations.wait import take_baseline, wait_for_startup, wait_for_tr
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
-from hashell.shell.commands.cluster.outages import (
-    confirm_stop,
-    confirm_switchovers,
-    confirm_voter_start,
-    warn_of_stop_outage,
-)
+from hashell.shell.commands.cluster.outages import confirm_stop, confirm_voter_start, warn_of_stop_outage
 from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.shell.diagnostics import WrongArguments, usage_error
 from hashell.shell.session import Session
@@ -303,6 +298,8 @@ def _confirm_stop(session: Session, cluster: EmbeddedCluster | None, names: list
     """
     names = _list_stopping_nodes(cluster, names)
     if (cib := _warn_before_stop(session, names)) is not None and names:
+        from hashell.operations.node_loss import confirm_switchovers
+
         confirm_switchovers(session, cib, names)
     return not names or confirm_stop(session, names)
 

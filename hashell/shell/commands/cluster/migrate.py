@@ -14,9 +14,10 @@ from hashell.lightclass import dataclass, field, replace
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.operations.rolling_job import Job, abort_job, check_names, member_hosts, run_job
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.cluster.rolling_job import Job, abort_job, check_job, check_names, member_hosts, run_job
+from hashell.shell.commands.cluster.rolling_dialog import Dialog, check_job
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
@@ -39,7 +40,8 @@ def migrate(session: Session, words: Arguments) -> ExitCode:
         return _finish(session, begun)
     if _ABORT in typed.flags:
         _check_is_migration(begun)
-        return abort_job(session, hosts, begun, SwitchStack(STACKS[begun.work]) if begun is not None else None)
+        work = SwitchStack(STACKS[begun.work]) if begun is not None else None
+        return abort_job(session, hosts, begun, work, Dialog(session))
     check_names(typed.names, hosts)
     ordered = _build_request(typed, begun, hosts)
     after = STACKS[ordered.work]
@@ -50,8 +52,8 @@ def migrate(session: Session, words: Arguments) -> ExitCode:
         lambda cib: preflight.required_files(cib, after),
     )
     if _CHECK in typed.flags:
-        return check_job(session, hosts, job, session.options.form)
-    return run_job(session, hosts, job, begun=begun is not None)
+        return check_job(session, hosts, job)
+    return run_job(session, hosts, job, Dialog(session), begun=begun is not None)
 
 
 def _check_is_migration(begun: RollingJob | None) -> None:

@@ -6,8 +6,6 @@ A user who names every node intends to stop the whole cluster, and is not asked.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
-from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
@@ -22,7 +20,6 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.operations.harm import Risk
     from hashell.status.membership.queries import Quorum
     from hashell.status.membership.ring_status import RingView
     from hashell.status.simulation.outages import PredictedOutage
@@ -49,20 +46,6 @@ def confirm_stop(session: Session, names: Sequence[str]) -> bool:
         session.confirm(f"{harm}. Continue anyway")
     _confirm_or_warn(session, found)
     return True
-
-
-def confirm_switchovers(session: Session, cib: _Element, names: Sequence[str]) -> None:
-    """Raise HashellError if a primary on the nodes has no ready successor, unless the user accepts that."""
-    from hashell.grammar.edit.nodes import enable_node_attribute
-    from hashell.operations.switchover import find_unready_successors
-
-    risks: list[Risk] = []
-    with suppress(HashellError):  # a configuration that the scheduler rejects must not prevent a stop
-        after = Cib(deepcopy(cib))
-        for name in set(names).intersection(after.node_names()):
-            enable_node_attribute(after, name, "standby")
-        risks += find_unready_successors(cib, after.root, session.target)
-    session.confirm_risks(risks)
 
 
 def warn_of_stop_outage(session: Session, cib: _Element, ring: RingView | None, names: Sequence[str]) -> None:

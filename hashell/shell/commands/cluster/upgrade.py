@@ -26,9 +26,10 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.release import VERSION
 from hashell.model.rolling_markers import INSTALL, RUN
+from hashell.operations.rolling_job import Job, abort_job, check_names, member_hosts, run_job
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.cluster.rolling_job import Job, abort_job, check_job, check_names, member_hosts, run_job
+from hashell.shell.commands.cluster.rolling_dialog import Dialog, check_job
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
@@ -56,14 +57,14 @@ def upgrade(session: Session, words: Arguments) -> ExitCode:
             _check_is_upgrade(begun)
             with suppress(HashellError):  # a lost wheel must not prevent the abort
                 work = _build_job(begun).work
-        return abort_job(session, hosts, begun, work)
+        return abort_job(session, hosts, begun, work, Dialog(session))
     ordered = _build_request(typed, begun, hosts)
     job = _build_job(ordered)
     if _CHECK in typed.flags:
-        return check_job(session, hosts, job, session.options.form)
+        return check_job(session, hosts, job)
     if begun is not None and ordered != begun:
         session.confirm(f"Continue the unfinished upgrade on {' '.join(ordered.nodes)} so that {job.work.what}")
-    return run_job(session, hosts, job, begun=begun is not None)
+    return run_job(session, hosts, job, Dialog(session), begun=begun is not None)
 
 
 def _check_is_upgrade(begun: RollingJob) -> None:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence
 from contextlib import nullcontext
 from functools import partial
+from typing import Any, Protocol, TypeVar
 
+from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import CommandFailed, Note, failed
 from hashell.client.host import Host, all_hosts, local_or_first, map_hosts
 from hashell.client.voters import resource_hosts
@@ -26,13 +27,13 @@ from hashell.model import rolling_markers
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query.agent import is_fence_agent
+from hashell.operations.context import Context
+from hashell.operations.node_loss import confirm_switchovers
 from hashell.settings import NodeSettings
-from hashell.shell.commands.cluster.outages import confirm_switchovers
-from hashell.shell.commands.cluster.session_cluster import SessionCluster
-from hashell.shell.session import Session
 from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.problem_detection import NO_QUORUM, problems_of
 
+T = TypeVar("T")
 _SETTLE_SECONDS = 120.0
 _POLL_SECONDS = 0.5
 
@@ -49,7 +50,7 @@ class Job:
 
 
 @dataclass(frozen=True)
-class _Preflight:
+class Preflight:
     """The results of checking the hosts before a rolling upgrade or migration, including any blocking errors."""
 
     machines: Sequence[Facts]
@@ -62,9 +63,19 @@ class _Preflight:
         return [one for one in self.findings if one.severity is Severity.ERROR]
 
 
-def member_hosts(session: Session) -> list[Host]:
+class User(Protocol):
+    """The front end through which the user reviews a rolling operation."""
+
+    def show(self, found: Preflight) -> None:
+        """Present the hosts, the planned steps and the findings."""
+
+    def confirm(self, question: str) -> None:
+        """Raise HashellError unless the user agrees."""
+
+
+def member_hosts(context: Context) -> list[Host]:
     """Return the hosts that can run resources. Raises HashellError on an embedded cluster."""
-    hosts = all_hosts(session.environ())
+    hosts = all_hosts(context.connection.environ())
     if hosts[0].settings.embedded:
         raise failed(
             "cannot upgrade or migrate node by node: embedded nodes share this host's installation of hashell",
@@ -82,54 +93,45 @@ def check_names(names: Sequence[str], hosts: Sequence[Host]) -> None:
             raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(known)}", reason="no-such-node")
 
 
-def check_job(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
-    """Check whether a rolling upgrade or migration can start, and print the results without changing anything."""
-    found = _run_preflight(session, WatchedCluster(session), hosts, job)
-    _show(session, found, job, form)
-    if found.obstacles:
-        return ExitCode.ERROR
-    if form != "json":
-        session.note("the checks passed" if found.waiting else "nothing is left to do")
-    return ExitCode.OK
-
-
-def run_job(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
+def run_job(context: Context, hosts: list[Host], job: Job, user: User, *, begun: bool) -> ExitCode:
     """Start or resume a rolling operation. Raises HashellError if a check or a step fails."""
     here = next((host.name for host in hosts if host.local), "")
-    with resume_state.lock_job(NodeSettings()), lock_node_list(session.tell, hosts) if job.alone else nullcontext():
-        return _run_locked(session, hosts, replace(job, ordered=replace(job.ordered, by=here)), begun=begun)
+    with resume_state.lock_job(NodeSettings()), lock_node_list(context.tell, hosts) if job.alone else nullcontext():
+        return _run_locked(context, hosts, replace(job, ordered=replace(job.ordered, by=here)), user, begun=begun)
 
 
-def abort_job(session: Session, hosts: list[Host], begun: RollingJob | None, work: NodeOperation | None) -> ExitCode:
+def abort_job(
+    context: Context, hosts: list[Host], begun: RollingJob | None, work: NodeOperation | None, user: User
+) -> ExitCode:
     """Give up an unfinished rolling operation, after confirmation. Raises HashellError."""
-    if begun is None and not rolling_markers.find_rolling_markers(session.cib().root):
-        session.note("no upgrade or migration is unfinished")
+    if begun is None and not rolling_markers.find_rolling_markers(context.cib().root):
+        context.note("no upgrade or migration is unfinished")
         return ExitCode.OK
-    session.confirm("This gives the operation up and returns all nodes to service as they are. Continue")
+    user.confirm("This gives the operation up and returns all nodes to service as they are. Continue")
     with resume_state.lock_job(NodeSettings()):
-        session.connection.count_change()
-        main_loop.abort(session.tell, WatchedCluster(session), hosts, begun, work)
-    session.note("the operation was aborted; nodes that were done stay as they are")
+        context.connection.count_change()
+        main_loop.abort(context.tell, WatchedCluster(context), hosts, begun, work)
+    context.note("the operation was aborted; nodes that were done stay as they are")
     return ExitCode.OK
 
 
-def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
-    cluster, settings, ordered, work = WatchedCluster(session), NodeSettings(), job.ordered, job.work
+def _run_locked(context: Context, hosts: list[Host], job: Job, user: User, *, begun: bool) -> ExitCode:
+    cluster, settings, ordered, work = WatchedCluster(context), NodeSettings(), job.ordered, job.work
     if main_loop.is_interrupted(cluster, ordered):
-        main_loop.finish_interrupted(session.tell, cluster, hosts, ordered, work, alone=job.alone)
+        main_loop.finish_interrupted(context.tell, cluster, hosts, ordered, work, alone=job.alone)
         ordered = replace(ordered, turn="")
         job = replace(job, ordered=ordered)
     if begun:
-        wait_healthy(session.tell, cluster, ordered.services)
-    found = _run_preflight(session, cluster, hosts, job)
+        wait_healthy(context.tell, cluster, ordered.services)
+    found = run_preflight(context, hosts, job)
     if not found.waiting and not begun:
         chosen = [Release(one.name, one.hashell) for one in found.machines if one.name in ordered.nodes]
         unlike = list(version_skew_warnings(chosen)) if ordered.work == rolling_markers.INSTALL else []
-        session.tell(*unlike)
+        context.tell(*unlike)
         done = "each node already runs its installed release" if unlike else "nothing is left to do"
-        session.note(f"{' '.join(ordered.nodes)}: {done}")
+        context.note(f"{' '.join(ordered.nodes)}: {done}")
         return ExitCode.OK
-    _show(session, found, job, "text")
+    user.show(found)
     if found.obstacles:
         raise failed(
             "the preflight checks failed, so nothing was changed",
@@ -137,23 +139,23 @@ def _run_locked(session: Session, hosts: list[Host], job: Job, *, begun: bool) -
             reason="cluster-unhealthy",
         )
     if not begun:
-        session.confirm(f"Run these steps on {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
+        user.confirm(f"Run these steps on {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
         ordered = replace(ordered, services=sorted(cluster.services()))
-        kept = resume_state.save_cib(settings, session.cib().root)
-        note(session.tell, f"the current configuration was saved to {kept}")
+        kept = resume_state.save_cib(settings, context.cib().root)
+        note(context.tell, f"the current configuration was saved to {kept}")
     resume_state.write(settings, ordered)
-    session.connection.count_change()
-    main_loop.change_remaining_nodes(session.tell, cluster, hosts, ordered, work, alone=job.alone)
-    session.note(f"{' '.join(ordered.nodes)}: all steps are done, and the cluster is healthy")
+    context.connection.count_change()
+    main_loop.change_remaining_nodes(context.tell, cluster, hosts, ordered, work, alone=job.alone)
+    context.note(f"{' '.join(ordered.nodes)}: all steps are done, and the cluster is healthy")
     return ExitCode.OK
 
 
 # Preflight checks
 
 
-def _run_preflight(session: Session, cluster: WatchedCluster, hosts: list[Host], job: Job) -> _Preflight:
+def run_preflight(context: Context, hosts: list[Host], job: Job) -> Preflight:
     """Inspect the hosts and the cluster, and return the findings. Raises HashellError if a host is unreachable."""
-    ordered, cib = job.ordered, Cib(session.connection.read_cib())
+    cluster, ordered, cib = WatchedCluster(context), job.ordered, Cib(context.connection.read_cib())
     needed, chosen = job.files(cib), [host for host in hosts if host.name in ordered.nodes]
     machines = map_hosts(hosts, lambda host: host_facts.gather_facts(host, needed))
     waiting = [host for host, done in zip(chosen, map_hosts(chosen, job.work.is_done)) if not done]
@@ -162,21 +164,21 @@ def _run_preflight(session: Session, cluster: WatchedCluster, hosts: list[Host],
     findings = [
         *preflight.check_hosts([one for one in machines if one.name in ordered.nodes]),
         *(preflight.check_quorum(conf) if ordered.standby else []),
-        *(_compare_files(session) if waiting else []),
+        *(_compare_files(context) if waiting else []),
         *preflight.check_configuration(cib),
         *job.findings(cib, conf, [one for one in machines if one.name in ordered.nodes]),
         *(_check_outages(cib, waiting) if ordered.standby else []),
         *_check_cluster_state(cluster, cib, ordered),
     ]
     steps = plan(cluster, waiting[0], job.work, ordered).lines()[1:] if waiting else []
-    return _Preflight(machines, waiting, steps, findings)
+    return Preflight(machines, waiting, steps, findings)
 
 
-def _compare_files(session: Session) -> list[Diagnostic]:
+def _compare_files(context: Context) -> list[Diagnostic]:
     """Return the differences in keys and corosync.conf that would take effect when the nodes restart."""
     found: list[Diagnostic] = []
     try:
-        compare_files(found.append, all_hosts(session.environ()))
+        compare_files(found.append, all_hosts(context.connection.environ()))
     except HashellError as error:
         found += error.diagnostics
     return found
@@ -213,51 +215,21 @@ def _check_cluster_state(cluster: WatchedCluster, cib: Cib, ordered: RollingJob)
         yield CommandFailed(message=trouble, hint="`cluster health` shows details", reason="cluster-unhealthy")
 
 
-# Output
+class WatchedCluster:
+    """Gives a procedure that works node by node the cluster's health and resource states (`MonitoredCluster`)."""
 
+    def __init__(self, context: Context) -> None:
+        self._context = context
 
-def _show(session: Session, found: _Preflight, job: Job, form: str) -> None:
-    names = [host.name for host in found.waiting]
-    if form == "json":
-        answer = {
-            "work": job.ordered.work,
-            "nodes": [_as_json(one) for one in found.machines],
-            "waiting": names,
-            "steps": [step.strip() for step in found.steps],
-            "findings": [one.as_json() for one in found.findings],
-        }
-        session.out(json.dumps(answer, indent=2, default=str))
-        return
-    for one in found.machines:
-        stack = one.services.stack
-        installed = ", ".join(f"{title} {release}" for title, release in one.releases if release)
-        state = f"runs {stack.title}" if stack is not None else "is stopped"
-        session.out(f"{one.name} {state}; installed: {installed or 'nothing'}")
-    if names:
-        session.out(f"Steps for {', '.join(names)}, one node at a time while the cluster stays healthy:")
-        session.out("\n".join(found.steps))
-    session.tell(*found.findings)
+    def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
+        return self._context.run(work(self._context.cluster()))
 
-
-def _as_json(machine: Facts) -> dict[str, object]:
-    stack = machine.services.stack
-    return {
-        "name": machine.name,
-        "runs": stack.name if stack is not None else None,
-        **{title.lower(): release for title, release in machine.releases},
-        "free_mib": machine.free,
-    }
-
-
-# Cluster health and resource location checks used during a rolling upgrade or migration.
-
-
-class WatchedCluster(SessionCluster):
-    """Gives a rolling upgrade or migration the cluster's health and resource states, through a shell session."""
+    def node_state(self, name: str) -> str:
+        return next((node.state for node in self._context.board().nodes if node.name == name), "unknown")
 
     def settle(self) -> ExitCode:
         """Wait until the cluster is idle, without progress messages, because a rolling operation waits many times."""
-        self._session.end_line()  # the node may have restarted, which breaks the connection
+        self._context.disconnect()  # the node may have restarted, which breaks the connection
         deadline = time.monotonic() + _SETTLE_SECONDS
         while True:
             try:
@@ -270,24 +242,24 @@ class WatchedCluster(SessionCluster):
                 return ExitCode.OK if idle else ExitCode.TIMEOUT
 
     def troubles(self) -> Sequence[str]:
-        board = self._session.board()
+        board = self._context.board()
         # Stopped resources are checked separately (`missing`). The node being worked on gets no exemption here.
         found = problems_of(replace(board, rolling_steps=()))
         severe = [each.what for each in found if each.severe and (not each.down or each.state == NO_QUORUM)]
         return [*severe, *(f"{node.name} is joining" for node in board.nodes if node.state == "pending")]
 
     def services(self) -> frozenset[str]:
-        return _names(self._session.board(), lambda resource: bool(resource.nodes) and resource.managed)
+        return _names(self._context.board(), lambda resource: bool(resource.nodes) and resource.managed)
 
     def movable(self, node: str) -> frozenset[str]:
-        return _names(self._session.board(), lambda resource: node in resource.nodes and resource.managed)
+        return _names(self._context.board(), lambda resource: node in resource.nodes and resource.managed)
 
     def check_standby(self, node: str) -> None:
-        confirm_switchovers(self._session, self._session.connection.read_cib(), [node])
+        confirm_switchovers(self._context, self._context.connection.read_cib(), [node])
 
     def missing(self, names: Collection[str]) -> Sequence[str]:
         """Return the named resources that are not running, except those that were deleted or stopped on purpose."""
-        board = self._session.board()
+        board = self._context.board()
         wanted = _names(board, lambda resource: resource.target_role.lower() != "stopped")
         running = _names(board, lambda resource: bool(resource.nodes))
         return sorted(wanted.intersection(names) - running)

@@ -24,7 +24,7 @@ from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.durations import readable_interval
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.dbus_client import BusError, BusLost, Call, LibraryBroken, SystemBus
-from hashell.ra.systemctl_fallback import run_without_bus
+from hashell.ra.subprocess_runner import RunningProcess
 from hashell.ra.systemd_journal import UnitJournal, read_journal
 from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins, waits_only_for_cluster
 from hashell.timeouts import running_timeout
@@ -54,6 +54,7 @@ _JOBS_REMEMBERED = 256
 _DIAGNOSIS_TIMEOUT = 3.0
 #: Seconds before the previous monitor from which a unit's messages may explain its failure.
 _MONITOR_MARGIN = 5.0
+_OUTPUT_LIMIT = 4096
 
 
 @dataclass
@@ -517,3 +518,36 @@ def _bus_error_result(action: str, unit: str, error: BusError) -> OperationResul
         reason = f"systemd does not let this user {action} {unit}"
         return OperationResult(OcfCode.INSUFFICIENT_PRIV, ExecStatus.ERROR, reason)
     return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, f"systemd refused the {action} of {unit}: {error}")
+
+
+async def run_without_bus(systemctl: str, unit: str, job: AgentJob, reason: str) -> OperationResult:
+    """Perform a stop with `systemctl`, and fail any other action with `reason`.
+
+    Such a node cannot run a unit, but it can stop one and confirm that it is stopped. The cluster then starts the
+    resource elsewhere, whereas a failed stop would get the node fenced.
+
+    The result is "not installed", which the cluster takes as stopped, only if systemd confirms that.
+    """
+    is_stopped = False
+    with contextlib.suppress(OSError, ValueError):
+        if job.action == "stop":
+            await _run_systemctl([systemctl, "stop", "--", unit], job.timeout)
+        show = [systemctl, "show", "--property=ActiveState,Job,TasksCurrent", "--", unit]
+        is_stopped = _shows_stopped(await _run_systemctl(show, job.timeout))
+    if not is_stopped:
+        return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
+    if job.action == "stop":
+        return OperationResult(OcfCode.OK, ExecStatus.DONE)
+    return OperationResult(OcfCode.NOT_INSTALLED, ExecStatus.NOT_INSTALLED, reason)
+
+
+async def _run_systemctl(argv: list[str], timeout: float) -> str:
+    process = RunningProcess.start(argv, env={"PATH": os.defpath}, cwd=Path("/"), limit=_OUTPUT_LIMIT)
+    return (await process.wait(timeout)).stdout
+
+
+def _shows_stopped(output: str) -> bool:
+    """Return whether the output of `systemctl show` describes a stopped unit without a job or processes."""
+    values = dict(line.partition("=")[::2] for line in output.splitlines())
+    has_processes = values.get("TasksCurrent", "0") not in ("0", "[not set]")
+    return values.get("ActiveState") in ("inactive", "failed") and not values.get("Job") and not has_processes

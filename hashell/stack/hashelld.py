@@ -10,8 +10,9 @@ import logging
 import os
 import platform
 import select
+import stat
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NoReturn
@@ -27,7 +28,6 @@ from hashell.stack.limited_reads import read_file
 from hashell.stack.log_file import open_log
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.check_process import run_forked
-from hashell.stack.supervisor.checkmk_marker import keep_marker
 from hashell.stack.supervisor.directories import make_node_directories
 from hashell.stack.supervisor.installation import check_installation, find_unreadable
 from hashell.stack.supervisor.lazy_imports import BrokenModule, find_broken_modules
@@ -42,6 +42,30 @@ if TYPE_CHECKING:
     from hashell.stack.corosyncconf.parser import Conf
 
 _START_SECONDS = 60
+_CHECKMK_MARKER = Path("/run/crm/cib_ro")
+
+log = logging.getLogger("hashelld")
+
+
+@contextlib.contextmanager
+def keep_marker(path: Path = _CHECKMK_MARKER) -> Iterator[None]:
+    """Keep the socket file by which Checkmk's agent recognizes a cluster node. A failure is only logged.
+
+    The agent calls `crm_mon` only if it finds this file or a process with the name of Pacemaker's controller. Using
+    that name would mislead the programs that look for a running Pacemaker. The file misleads none: nothing listens on
+    it, and neither Pacemaker 2 and 3 nor their clients use it.
+    """
+    try:
+        path.parent.mkdir(mode=0o755, exist_ok=True)
+        path.unlink(missing_ok=True)
+        os.mknod(path, stat.S_IFSOCK | 0o600)
+    except OSError as error:
+        log.warning("cannot create %s, so Checkmk will not detect the cluster: %s", path, error.strerror)
+    try:
+        yield
+    finally:
+        with contextlib.suppress(OSError):
+            path.unlink()
 
 
 class DaemonMissing(Diagnostic):

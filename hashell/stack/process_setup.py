@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import gc
+import hashlib
 import logging
 import os
 import resource
@@ -18,16 +19,16 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
+from hashell.model.events import Event, encode_line
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING
+from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import is_true
 from hashell.settings import NodeSettings
-from hashell.stack import systemd_journal
 from hashell.stack.fault_reports import FaultSender
 from hashell.stack.internal_errors import BLAMED, blocklist_keys
 from hashell.stack.log_file import LineFormatter, LogFile
 from hashell.stack.memory_trimming import IdleTrimmer
-from hashell.stack.repeat_filter import RepeatFilter
 
 NOTICE = 25
 _FILES = 65536
@@ -57,6 +58,57 @@ _LEVELS = {
     "error": logging.ERROR,
     "critical": logging.CRITICAL,
 }
+WINDOW_SECONDS = 60.0
+_REMEMBERED = 500
+_JOURNAL_SOCKET = "/run/systemd/journal/socket"
+_MESSAGE_LENGTH = 4096
+#: The lowest logging level of each syslog priority.
+_PRIORITIES = ((logging.CRITICAL, 2), (logging.ERROR, 3), (logging.WARNING, 4), (logging.INFO + 1, 5), (0, 6))
+
+
+class RepeatFilter(logging.Filter):
+    """A log filter that lets each distinct warning or error through at most once a minute.
+
+    A flood of bad input must not push everything else out of the log. A problem that recurs after a recovery, such as a
+    link going down again, is logged again.
+
+    When a message passes again, the number of suppressed repeats is appended to it. A record at NOTICE level indicates
+    a state change, so it resets the suppression for its logger. Records with a structured cluster event or a traceback
+    always pass. `clock` returns the current time in seconds.
+    """
+
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        super().__init__()
+        self._clock = clock
+        self._seen: dict[tuple[str, int, str], list[float]] = {}  # message -> [last logged, repeats since]
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        # Handlers may share a filter. The same record reaching a second handler is not a repeat.
+        verdicts: dict[int, bool] = vars(record).setdefault("repeat_verdicts", {})
+        if id(self) not in verdicts:
+            verdicts[id(self)] = self._admit(record)
+        return verdicts[id(self)]
+
+    def _admit(self, record: logging.LogRecord) -> bool:
+        if logging.INFO < record.levelno < logging.WARNING:
+            for told_cause in [cause for cause in self._seen if cause[0] == record.name]:
+                del self._seen[told_cause]
+        if record.levelno < logging.WARNING or record.exc_info or getattr(record, "event", None):
+            return True
+        text = record.getMessage()
+        cause = (record.name, record.levelno, text)
+        now = self._clock()
+        told = self._seen.get(cause)
+        if told is not None and now - told[0] < WINDOW_SECONDS:
+            told[1] += 1
+            return False
+        self._seen.pop(cause, None)
+        if told is not None and told[1]:
+            record.msg, record.args = f"{text} ({told[1]:.0f} more in the last {now - told[0]:.0f} s)", ()
+        if len(self._seen) >= _REMEMBERED:
+            del self._seen[next(iter(self._seen))]
+        self._seen[cause] = [now, 0]
+        return True
 
 
 def log_level(name: str) -> int:
@@ -80,7 +132,7 @@ def setup_logging(settings: NodeSettings, daemon: str, faults: socket.socket | N
     if not settings.user:  # otherwise the supervisor creates it for the cluster user
         settings.log_dir.mkdir(parents=True, exist_ok=True)
     is_service = "JOURNAL_STREAM" in os.environ and not settings.embedded
-    mirror = partial(systemd_journal.send_record, systemd_journal.SOCKET, daemon) if is_service else None
+    mirror = partial(send_to_journal, _JOURNAL_SOCKET, daemon) if is_service else None
     handler = LogFile(settings.log_dir / "hashell.log", mirror)
     node = settings.name or socket.gethostname()
     handler.setFormatter(LineFormatter(f"%(asctime)s {node} {daemon}[%(process)d] %(levelname)s: %(message)s"))
@@ -179,3 +231,32 @@ def run_daemon(
         with contextlib.suppress(Exception):
             logging.shutdown()
         return int(ExitCode.SOFTWARE)
+
+
+def send_to_journal(address: str, daemon: str, record: logging.LogRecord) -> None:
+    """Send a log record to journald if it is a structured cluster event, or has level WARNING or higher.
+
+    It is dropped if journald is absent or busy.
+    """
+    event: Event | None = getattr(record, "event", None)
+    if event is None and record.levelno < logging.WARNING:
+        return
+    message = strip_controls(record.getMessage().partition("\n")[0][:_MESSAGE_LENGTH])
+    fields = {
+        # The same text as in the log file, so that `history` can use either, and merge the two.
+        "MESSAGE": encode_line(f"{record.levelname}: {message}", event),
+        "PRIORITY": str(next(priority for level, priority in _PRIORITIES if record.levelno >= level)),
+        "SYSLOG_IDENTIFIER": "hashelld",
+        "HASHELL_SOURCE": daemon,
+    }
+    if event is not None:
+        fields["MESSAGE_ID"] = hashlib.sha256(f"hashell.{event.id}".encode()).hexdigest()[:32]
+        fields["HASHELL_EVENT"] = event.id
+        fields |= {f"HASHELL_{name.upper()}": value for name, value in event.fields.items()}
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        sender.sendto(b"".join(_encode_field(*pair) for pair in fields.items()), socket.MSG_DONTWAIT, address)
+
+
+def _encode_field(name: str, value: str) -> bytes:
+    data = value.encode("utf-8", "backslashreplace")
+    return b"%s\n%s%s\n" % (name.encode(), len(data).to_bytes(8, "little"), data)

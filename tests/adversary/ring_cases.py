@@ -8,10 +8,10 @@ from dataclasses import dataclass, replace
 
 from hashell.stack.membership.cfg import messages as cfg
 from hashell.stack.membership.cfg.service import ACTIVATE
-from hashell.stack.membership.cmap.messages import Keys
+from hashell.stack.membership.cmap.store import Keys
 from hashell.stack.membership.cpg import messages as cpg
 from hashell.stack.membership.effects import SendPacket
-from hashell.stack.membership.sync.messages import Barrier, ServiceBuild
+from hashell.stack.membership.sync.state_machine import Barrier, ServiceBuild
 from hashell.stack.membership.totem import packets as p
 from hashell.stack.membership.totem.packer import GROUP_SERVICES, GROUP_SYNC, HEAD, Frame, encode_frame, wrap_group
 from hashell.stack.membership.totem.ring_state import State

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from hashell.stack.membership.cpg import messages as cpg
-from hashell.stack.membership.sync import messages as sync
+from hashell.stack.membership.sync import state_machine as sync
 from hashell.stack.membership.totem import packets
 from hashell.stack.membership.totem.packer import decode_frame, encode_frame, unwrap_groups, wrap_group
 from hashell.stack.membership.totem.packets import RingId

@@ -12,7 +12,7 @@ from unittest import mock
 import pytest
 
 from hashell.cli import main
-from hashell.stack.embedded.initial_cib import first_cib
+from hashell.stack.embedded.cluster import first_cib
 from tests.support.examples import CONFIGURATIONS
 
 EXAMPLES = Path(__file__).parents[2] / "examples"

@@ -10,8 +10,7 @@ import pytest
 
 from hashell.model.events import Event, EventId, decode_line
 from hashell.stack.log_file import LineFormatter
-from hashell.stack.repeat_filter import RepeatFilter
-from hashell.stack.systemd_journal import send_record
+from hashell.stack.process_setup import RepeatFilter, send_to_journal
 from hashell.status.history.log_parser import Clock, LogLine, read_lines
 
 
@@ -52,9 +51,9 @@ def test_repeated_events_are_all_logged() -> None:
 def test_the_journal_gets_fields_and_never_blocks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     record = make_record("failed", EventId.OPERATION_FAILED.create(output="a\nb"))
-    send_record("absent", "crmd", record)
+    send_to_journal("absent", "crmd", record)
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as journald:
         journald.bind("socket")
         for _ in range(600):  # more than its queue holds
-            send_record("socket", "crmd", record)
+            send_to_journal("socket", "crmd", record)
         assert b"\nHASHELL_OUTPUT\n\3\0\0\0\0\0\0\0a\nb\n" in journald.recv(4096)

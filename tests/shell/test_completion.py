@@ -12,8 +12,8 @@ import pytest
 
 from hashell.authoring.candidates import Candidate
 from hashell.authoring.partial_input import split_partial
+from hashell.shell.commands.tool_launchers import SHELLS, completion_script
 from hashell.shell.completion import complete
-from hashell.shell.completion_scripts import SHELLS, completion_script
 from hashell.shell.completion_values import SessionValues
 from hashell.shell.session import Session
 from tests.support.hashellcommand import Hashell

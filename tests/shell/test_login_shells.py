@@ -15,8 +15,8 @@ import pytest
 
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
+from hashell.shell.commands.tool_launchers import SHELLS, completion_script
 from hashell.shell.completion import print_candidates
-from hashell.shell.completion_scripts import SHELLS, completion_script
 from tests.support.terminal import Terminal
 
 Press = Callable[[str], str]

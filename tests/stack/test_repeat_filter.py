@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from hashell.stack.repeat_filter import WINDOW_SECONDS, RepeatFilter
+from hashell.stack.process_setup import WINDOW_SECONDS, RepeatFilter
 
 
 class Log(logging.Handler):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.server.openapi import build_document
 from hashell.shell.command_definitions.root import root_level
-from hashell.shell.completion_scripts import completion_script
+from hashell.shell.commands.tool_launchers import completion_script
 from tools.pages import (
     access,
     clusteroptions,

@@ -7,6 +7,7 @@ Errors can be overridden with `commit force`, except fatal ones; warnings never 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
 
@@ -37,10 +38,8 @@ from hashell.grammar.checks.node_lists import check_node_lists
 from hashell.grammar.checks.order_cycles import find_order_cycles
 from hashell.grammar.checks.remote_nodes import check_remote_conflicts
 from hashell.grammar.checks.settings import META, OPERATION, find_invalid_parameters
-from hashell.grammar.checks.start_alone import check_start_alone
 from hashell.grammar.checks.storage_order import check_storage_order
 from hashell.grammar.checks.timeouts import check_timeouts
-from hashell.grammar.checks.xml_escaping import check_old_pacemaker_values
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import (
     AbsentAgent,
@@ -50,12 +49,14 @@ from hashell.grammar.diagnostics import (
     UnknownNode,
     UnusableValue,
 )
-from hashell.grammar.editable_cib import object_id
+from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import attributes, iter_own_elements, keyword_of
+from hashell.model.cib.feature_set import is_feature_set_at_least
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import Agent
 from hashell.model.secrets import HIDDEN, is_redacted_value
+from hashell.model.survivor_record import Mode
 from hashell.model.text.node_names import suggest_node
 from hashell.model.text.spelling import closest_match
 from hashell.model.values import regular_expressions
@@ -70,6 +71,10 @@ _EXEMPT = ("action", "port", "plug", "method")
 _INTERNAL_PROPERTIES = frozenset({"cluster-infrastructure", "dc-version", "last-lrm-refresh"})
 #: Seconds of `dropout-tolerance` above which a commit warns.
 _LONGEST_USUAL_TOLERANCE = 300
+#: Pacemaker 2.1.5 has an older feature set.
+_ESCAPING_FIXED_SINCE = "3.17.0"
+_BEHIND = re.compile(r'[^\x00-\x7f].*?([&<"])', re.DOTALL)
+_CONTROL = re.compile(r"[\t\n\r]")
 
 
 def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
@@ -498,3 +503,47 @@ def _unique_values(info: AgentInfo, given: Mapping[str, str]) -> Iterator[tuple[
                 p for p in info.parameters.values() if p is parameter or (p.group and p.group == parameter.group)
             ]
             yield tuple((p.name, given.get(p.name) or p.default) for p in together)
+
+
+def check_start_alone(config: Cib, elements: list[Element]) -> Iterator[CheckError]:
+    """Yield an error if either node may start alone although a resource keeps node-local data.
+
+    The error belongs to the option or to the resource, whichever is among the objects being validated.
+    """
+    options = config.query.options()
+    if options.get("start-alone", "").lower() != Mode.ANY_NODE:
+        return
+    from hashell.model.start_alone import list_replicated
+
+    asked = {each.get("id", "") for each in elements}
+    for primitive in list_replicated(config.query):
+        sources = (options.source("start-alone"), primitive)
+        owners = (each for source in sources if source is not None for each in (source, *source.iterancestors()))
+        if owner := next((each.get("id") for each in owners if each.get("id") in asked), None):
+            yield CheckError(
+                owner=owner,
+                message=f"start-alone=any-node could start {primitive.get('id')} on the node with the older replica",
+                hint="use `configure property start-alone=last-survivor`",
+            )
+
+
+def check_old_pacemaker_values(config: Configuration, element: etree._Element) -> Iterator[Diagnostic]:
+    """Yield an error for each value in the object that Pacemaker 2.1.5 cannot serialize.
+
+    That release does not escape ampersands, `<` and double quotes after a non-ASCII character, which produces
+    unparsable XML, and it alters tabs and line breaks. Its CIB then falls out of sync.
+    """
+    feature_set = config.root.get("crm_feature_set") or ""
+    if not feature_set or is_feature_set_at_least(feature_set, _ESCAPING_FIXED_SINCE):
+        return
+    for part in element.iter(etree.Element):
+        for name, value in attributes(part):
+            behind = _BEHIND.search(value)
+            if behind or _CONTROL.search(value):
+                what = f"{behind[1]} after a non-ASCII character" if behind else "a tab or a line break"
+                yield CheckError(
+                    owner=object_id(element),
+                    message=f"{part.get('name') or name} has {what}, which Pacemaker 2.1.5 nodes cannot read",
+                    hint="remove that character, or end compatibility with those nodes: `hashell cluster "
+                    "migrate --finish`",
+                )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import json
+import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -18,11 +19,11 @@ from hashell.server.change_history import Authors
 from hashell.server.console.definition import build_definitions
 from hashell.server.console.dependency_graph import build_graph
 from hashell.server.console.draft import Draft, list_additions
-from hashell.server.console.health import HealthRun
 from hashell.server.console.overview import build_overview
 from hashell.server.console.timeline import build_timeline
 from hashell.server.demo_site import DemoSite
 from hashell.server.handlers.changes import make_change, send_plan
+from hashell.server.handlers.queries import require_whole_cib
 from hashell.server.request_bodies import DraftRequest, PowerRequest, read_body
 from hashell.server.request_context import SERVICES, ServedCluster, call_api, current_view, require_access, run_blocking
 from hashell.server.responses import convert_error, json_response
@@ -32,6 +33,38 @@ _STATIC = Path(__file__).with_name("static")
 # Not taken from the host's MIME database: browsers refuse a module with the wrong type.
 _CONTENT_TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 _CACHED_VIEWS = 4
+#: How long a request waits for the result before it reports the progress instead.
+_WAIT_SECONDS = 0.5
+
+
+class HealthRun:
+    """The latest run of the health checks, which all users share, since each of them may read the whole CIB.
+
+    It runs in the background, because on a large cluster the checks outlast a browser's request.
+    """
+
+    def __init__(self) -> None:
+        self._task: asyncio.Task[dict[str, object]] | None = None
+        self._progress: dict[str, object] = {}
+
+    async def handle(self, request: web.Request) -> web.Response:
+        """Return the run's progress or its report. A POST starts a new run unless one is under way."""
+        await require_whole_cib(request)
+        if self._task is None or (request.method == "POST" and self._task.done()):
+            self._progress = {}
+            self._task = asyncio.create_task(self._run(request))
+            # The browser may have left, and asyncio logs an error that nobody has retrieved.
+            self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
+        task = self._task
+        await asyncio.wait([task], timeout=_WAIT_SECONDS)
+        return json_response(task.result() if task.done() else {"progress": self._progress})
+
+    async def _run(self, request: web.Request) -> dict[str, object]:
+        report = await call_api(request, lambda cluster: cluster.check_health(self._record_progress))
+        return {"report": report, "time": time.time()}
+
+    def _record_progress(self, check: str, done: int, total: int) -> None:
+        self._progress = {"check": check, "done": done, "total": total}
 
 
 def add_routes(app: web.Application) -> None:

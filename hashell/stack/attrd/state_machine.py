@@ -34,7 +34,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from lxml import etree
 
-from hashell.model.cib.document import Rc, rc_text
+from hashell.model.cib.document import Rc, copy_tree, rc_text
 from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.exit_codes import ExitCode
@@ -45,13 +45,13 @@ from hashell.stack.attrd.attributes import (
     Attribute,
     AttributeTable,
     Value,
+    expand,
     failure_pattern,
     is_failure_attribute,
     parse_dampening,
 )
 from hashell.stack.attrd.cib_writes import CibWrites
 from hashell.stack.attrd.failure_cleanup import FailureCleanup
-from hashell.stack.attrd.update_expansion import expand_update
 from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.state_machine import TIMER as ELECTION_TIMER
@@ -621,3 +621,46 @@ class AttrdCore:
 def _read_failure_pattern(request: etree._Element) -> str:
     """Return a regular expression for the attribute names that a `clear-failure` request selects."""
     return failure_pattern(*map(request.get, ("attr_resource", "attr_clear_operation", "attr_clear_interval")))
+
+
+def expand_update(
+    part: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
+) -> list[etree._Element]:
+    """Expand a client's attrd request into one update per node attribute that matches its name or regex.
+
+    A name pattern becomes one update per matching attribute. A missing node name becomes the local node. An increment
+    such as `value++` becomes the resulting number.
+
+    The request element `part` may be modified and returned as an update. `node` is used if the request names no node.
+    `ids` maps lower-case node names to node ids.
+    """
+    updates = _expand_pattern(part, table) if part.get("attr_regex") else [part]
+    return [_resolve_node_and_value(update, table, node, ids) for update in updates]
+
+
+def _expand_pattern(part: etree._Element, table: AttributeTable) -> list[etree._Element]:
+    updates = []
+    for attribute in table.matching(part.get("attr_regex", "")):
+        update = copy_tree(part)
+        del update.attrib["attr_regex"]
+        update.set("attr_name", attribute.name)
+        updates.append(update)
+    return updates
+
+
+def _resolve_node_and_value(
+    update: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
+) -> etree._Element:
+    host = update.get("attr_host")
+    if host is None or host == "localhost":
+        host = node
+        update.set("attr_host", host)
+    if ident := ids.get(host.lower()):
+        update.set("attr_host_id", ident)  # overrides any id from the client
+    attribute = table.get(update.get("attr_name", ""))
+    value = expand(attribute.text(host) if attribute else None, update.get("attr_value"))
+    if value is not None:
+        update.set("attr_value", value)
+    for child in list(update):
+        update.remove(child)
+    return update

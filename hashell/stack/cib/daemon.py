@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import errno
+import logging
 import os
 import time
 from collections.abc import Awaitable, Sequence
 from pathlib import Path
 
+from lxml import etree
+
+from hashell.atomicfile import write_atomically
 from hashell.model.cib import acl
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
 from hashell.model.schema import schema_names
-from hashell.model.text.xml_format import compact
+from hashell.model.text.xml_format import compact, parse
 from hashell.model.witness import CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
@@ -24,7 +29,7 @@ from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, ReportCaught
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.cib.storage import CibDirectory, CibStorage
-from hashell.stack.cib.ticket_file import TicketFile
+from hashell.stack.cib.ticket_records import TicketRecords
 from hashell.stack.core_inbox import Started
 from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import ReplyClient
@@ -41,6 +46,38 @@ from hashell.stack.wire.peers.peer_cache import Peer
 SERVICES = ("cib_rw", "cib_ro", "cib_shm")
 # Directory of the schemas that Pacemaker's tools support.
 _SCHEMAS = Path("/usr/share/pacemaker")
+log = logging.getLogger("cib")
+
+
+class TicketFile:
+    """The ticket records in the run directory, which let a restarted CIB manager keep its tickets.
+
+    They are valid only under the supervisor that was running when they were saved. While a node's cluster services are
+    stopped, another site can take a ticket over without that node's knowledge.
+    """
+
+    def __init__(self, path: Path, supervisor_id: str) -> None:
+        self._path = path
+        self._supervisor_id = supervisor_id
+
+    def load(self) -> TicketRecords | None:
+        """Return the records that were saved since the cluster services started, or None."""
+        try:
+            saved = parse(self._path.read_bytes())
+        except (OSError, etree.XMLSyntaxError):
+            return None
+        is_current = bool(self._supervisor_id) and saved.get("supervisor") == self._supervisor_id
+        return TicketRecords.from_xml(saved) if is_current else None
+
+    def save(self, records: TicketRecords) -> None:
+        saved = records.to_xml()
+        saved.set("supervisor", self._supervisor_id)
+        try:
+            write_atomically(self._path, etree.tostring(saved), mode=0o600, durable=False)
+        except OSError as error:
+            log.debug("cannot save the tickets in %s: %s", self._path, error)
+            with contextlib.suppress(OSError):
+                self._path.unlink()  # The old file may have a grant that is now revoked.
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:

@@ -14,11 +14,13 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.events import EventId
+from hashell.model.options.self_fencing import ATTRIBUTE, MISSING
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.wait_reasons import Wait
 from hashell.stack.crmd.compat.rejoin import RejoinAfterFencing
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dc_role import DcRole
+from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.election import Member, Membership
 from hashell.stack.crmd.executor.local_executor import LocalExecutor
 from hashell.stack.crmd.failover.late_planner import LatePlanner
@@ -26,7 +28,6 @@ from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import FailoverPlanner
 from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.fencing.watchdog import MissingWatchdogReporter
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.crmd.join.dc_side import DcJoin
 from hashell.stack.crmd.membership.peers import JoinPhase
@@ -48,6 +49,28 @@ from hashell.stack.election.state_machine import Age, Election, ElectionState
 _ALL_HERE_WAIT = 1.0
 SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL = "wish-to-stop", 2.0
 _STATE_TIMERS = {State.INT: "integration", State.FIN: "finalization", State.PEN: "dc-deadtime", State.IDLE: "recheck"}
+
+
+class MissingWatchdogReporter:
+    """Sets a node attribute to report a missing watchdog after two consecutive failed checks.
+
+    The problem would otherwise show only when the node is lost and its resources cannot fail over.
+
+    One check is not enough, because the watchdog is armed only after the node joins.
+    """
+
+    def __init__(self, context: Context) -> None:
+        self.ctx = context
+        self._missed = False  # at the last check
+        self._told: bool | None = None  # last published value; None if a previous controller may have set one
+
+    def record_check(self, *, guarded: bool) -> None:
+        counted_on = bool(self.ctx.options.watchdog_timeout)
+        missing = counted_on and self.ctx.have_quorum and not guarded
+        if missing == self._missed != self._told and (counted_on or self._told):
+            self._told = missing
+            self.ctx.emit(AttrdUpdate(self.ctx.name, ((ATTRIBUTE, MISSING if missing else None),)))
+        self._missed = missing
 
 
 class StateMachine:

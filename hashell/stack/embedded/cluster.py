@@ -15,14 +15,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import ClassVar
 
+from lxml import etree
+
 from hashell.atomicfile import write_atomically
+from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.node_names import unknown_node_hint
+from hashell.model.text.xml_format import pretty
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.embedded import plan
-from hashell.stack.embedded.initial_cib import first_cib
 from hashell.stack.embedded.plan import Plan
 from hashell.stack.embedded.remote_nodes import Remotes
 from hashell.stack.launcher import python_command, with_hashell_pythonpath
@@ -35,6 +38,12 @@ _FENCED_SECONDS = 2.0
 _POLL_SECONDS = 0.05
 _STOP_SECONDS = 90.0
 _KILL_SECONDS = 10.0
+_RESOURCES = """\
+<primitive id="fencing" class="stonith" type="fence_embedded"><operations>
+<op name="monitor" interval="60s" timeout="20s" id="fencing-monitor-60s"/></operations></primitive>"""
+_DEFAULTS = """\
+<rsc_defaults><meta_attributes id="rsc-options">
+<nvpair name="resource-stickiness" value="1" id="rsc-options-resource-stickiness"/></meta_attributes></rsc_defaults>"""
 
 
 class NoSuchNode(Diagnostic):
@@ -475,3 +484,25 @@ def _write_file(path: Path, text: str, mode: int = 0o644) -> None:
         write_atomically(path, text, mode=mode)
     except OSError as error:
         raise HashellError(StateUnwritable(path=str(path), reason=error.strerror or str(error))) from None
+
+
+def first_cib() -> str:
+    """Return the cib.xml with which a new embedded cluster starts.
+
+    Without a fence device, no resource would start and the user's first one would be rejected. One device covers all
+    nodes, including later ones, because it queries the node list. The IDs match those that `configure` generates, so
+    equivalent statements change nothing.
+
+    Its epoch is 1, so that it takes precedence over an empty CIB.
+    """
+    cib = empty_cib()
+    cib.set("epoch", "1")
+    configuration, resources = cib.find("configuration"), cib.find("configuration/resources")
+    assert configuration is not None and resources is not None
+    resources.append(_element(_RESOURCES))
+    configuration.append(_element(_DEFAULTS))
+    return pretty(cib)
+
+
+def _element(text: str) -> etree._Element:
+    return etree.fromstring(text, etree.XMLParser(remove_blank_text=True))

@@ -6,9 +6,11 @@ It loads corosync.conf, then runs the Totem protocol and Corosync's IPC services
 from __future__ import annotations
 
 import asyncio
+import ctypes
 import gc
 import logging
 import os
+import resource
 import socket
 from dataclasses import replace
 from pathlib import Path
@@ -21,10 +23,16 @@ from hashell.stack.corosyncconf.nodes import ConfNode, find_local, read_nodes, r
 from hashell.stack.corosyncconf.parser import Conf, parse_conf, printable
 from hashell.stack.limited_reads import read_file, read_text
 from hashell.stack.membership.effective_config import EffectiveConfig, build_effective_config, find_short_timeouts
-from hashell.stack.membership.ipc.service_factory import local_services
+from hashell.stack.membership.ipc.callers import Callers
+from hashell.stack.membership.ipc.cfg import CfgService
+from hashell.stack.membership.ipc.cmap import CmapService
+from hashell.stack.membership.ipc.cpg import CpgService
+from hashell.stack.membership.ipc.lockspace_gate import LockspaceGate
+from hashell.stack.membership.ipc.quorum import QuorumService
+from hashell.stack.membership.ipc.service_base import Service
+from hashell.stack.membership.ipc.votequorum import VoteQuorumService
 from hashell.stack.membership.latency_history import LatencyHistory
 from hashell.stack.membership.lease_service import LeaseHolder
-from hashell.stack.membership.memory_lock import lock_memory
 from hashell.stack.membership.name_resolver import NameResolver
 from hashell.stack.membership.realtime import raise_priority
 from hashell.stack.membership.ring_host import RingHost
@@ -35,6 +43,9 @@ from hashell.stack.membership.transport.knet.config_loader import check_key, kne
 from hashell.stack.membership.witness_service import WitnessService
 
 log = logging.getLogger("membership")
+# mlockall() flags from asm-generic/mman.h.
+_CURRENT, _FUTURE, _ONFAULT = 1, 2, 4
+_CAP_IPC_LOCK = 14  # exempts a process from RLIMIT_MEMLOCK (linux/capability.h)
 
 
 def read_conf(settings: NodeSettings) -> Conf:
@@ -193,3 +204,33 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
         task.cancel()
     await host.leave()
     return host.exit_code
+
+
+def local_services(host: RingHost) -> list[Service]:
+    """Create the IPC services with shared client authorization, without starting them."""
+    callers = Callers(host.settings, host.node.cmap)
+    cpg = CpgService(host, callers)
+    quorum = QuorumService(host, callers, LockspaceGate(cpg))
+    return [CmapService(host, callers), CfgService(host, callers), cpg, quorum, VoteQuorumService(host, callers)]
+
+
+def lock_memory() -> str:
+    """Lock the current and future pages of this process, and return the outcome as text for the log.
+
+    Corosync locks its whole address space up front. hashell locks pages on first use, because this process is forked
+    from an image that all daemons share, and locking all of it would copy all of it.
+    """
+    if not _can_lock_unlimited():
+        return "not locked, it can be swapped out: RLIMIT_MEMLOCK is not unlimited"
+    if ctypes.CDLL(None, use_errno=True).mlockall(_CURRENT | _FUTURE | _ONFAULT):
+        return f"not locked, it can be swapped out: {os.strerror(ctypes.get_errno())}"
+    return "locked"
+
+
+def _can_lock_unlimited() -> bool:
+    """Return whether this process may lock unlimited memory. Under a limit, later allocations could fail."""
+    if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] == resource.RLIM_INFINITY:
+        return True
+    with open("/proc/self/status", encoding="utf-8", errors="replace") as status:
+        rights = next((line.split()[1] for line in status if line.startswith("CapEff:")), "0")
+    return bool(int(rights, 16) >> _CAP_IPC_LOCK & 1)

@@ -6,7 +6,9 @@ import asyncio
 import contextlib
 import logging
 import os
+import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Protocol
 
@@ -24,11 +26,9 @@ from hashell.stack.fencing_lease.clocks import not_after_now, steady_time
 from hashell.stack.internal_errors import internal_error, is_refused
 from hashell.stack.membership import effects as ring
 from hashell.stack.membership.cfg.service import ACTIVATE
-from hashell.stack.membership.clock_reader import ClockReader
 from hashell.stack.membership.effective_config import EffectiveConfig
 from hashell.stack.membership.name_resolver import NameNotResolved, NameResolver
-from hashell.stack.membership.rejected_packets import Rejections
-from hashell.stack.membership.stalls import Stalls
+from hashell.stack.membership.stalls import Clocks, Stalls
 from hashell.stack.membership.state_files import RingStorage
 from hashell.stack.membership.state_machine import RingNode
 from hashell.stack.membership.timers import LazyTimers
@@ -44,6 +44,58 @@ CONFIGURED = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "runtime.
 log = logging.getLogger("membership")
 
 _RELOAD, _RESTART_NEEDED = Fault(FaultId.RELOAD), Fault(FaultId.RESTART_NEEDED)
+_SCHEDSTAT = "/proc/self/schedstat"
+#: Seconds. A node with the wrong settings retries several times within this period.
+_REJECTION_SECONDS = 15.0
+#: Any host can send packets, so the number of entries is limited.
+_MAX_REJECTIONS = 256
+
+
+class Rejections:
+    """Records why the membership daemon last rejected a network packet from each source address.
+
+    Unlike the cumulative counters, an entry expires once the cause is fixed.
+    """
+
+    def __init__(self) -> None:
+        self._latest: dict[str, tuple[str, float]] = {}
+
+    def record(self, source: str, kind: str, now: float) -> None:
+        """Record a rejected packet, and drop the oldest entry if there are too many."""
+        self._latest.pop(source, None)
+        self._latest[source] = kind, now
+        if len(self._latest) > _MAX_REJECTIONS:
+            del self._latest[next(iter(self._latest))]
+
+    def list_recent(self, now: float) -> dict[str, str]:
+        """Return the reason for each recent rejection of cluster packets, keyed by the sender's address."""
+        return {source: kind for source, (kind, when) in self._latest.items() if now - when < _REJECTION_SECONDS}
+
+
+class ClockReader:
+    """Reads the clocks used to diagnose stalls. The kernel's statistics file stays open between readings."""
+
+    def __init__(self) -> None:
+        self._descriptor: int | None = None
+
+    def read(self, steady: float) -> Clocks:
+        """Return the time since boot, and this process's CPU and run queue times.
+
+        `steady` is the event loop's time in seconds, which is included in the result.
+        """
+        ran = time.process_time()
+        waited = 0.0
+        # Without these kernel statistics, waiting for a CPU is reported as a stopped process.
+        with suppress(OSError, IndexError, ValueError):
+            if self._descriptor is None:
+                self._descriptor = os.open(_SCHEDSTAT, os.O_RDONLY)
+            waited = int(os.pread(self._descriptor, 64, 0).split()[1]) / 1e9
+        return Clocks(steady, time.clock_gettime(time.CLOCK_BOOTTIME), waited, ran)
+
+    def close(self) -> None:
+        if self._descriptor is not None:
+            os.close(self._descriptor)
+            self._descriptor = None
 
 
 class LocalService(Protocol):

@@ -26,6 +26,9 @@ below and the names in `_EXPORTS`, which it loads on first use, so that reading 
 
 from __future__ import annotations
 
+import gc
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cached_property
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -53,7 +56,6 @@ if TYPE_CHECKING:
         Variant,
         parse_role,
     )
-    from hashell.stack.pengine.gc_suspension import collector_paused
     from hashell.stack.pengine.graph.dot import build_dot
     from hashell.stack.pengine.node_ranking import is_node_available, name_key, utilization_value
     from hashell.stack.pengine.operations.digests import operation_digests
@@ -153,7 +155,6 @@ _EXPORTS = {
         "Variant",
         "parse_role",
     ),
-    "gc_suspension": ("collector_paused",),
     "graph.dot": ("build_dot",),
     "node_ranking": ("is_node_available", "name_key", "utilization_value"),
     "operations.digests": ("operation_digests",),
@@ -184,6 +185,22 @@ if not TYPE_CHECKING:
             if name in names:
                 return getattr(import_module(f"{__name__}.{module}"), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+@contextmanager
+def collector_paused() -> Iterator[None]:
+    """Disable cyclic garbage collection inside the block.
+
+    A run creates hundreds of thousands of interlinked objects that all live until it ends, so collections free nothing
+    and each takes longer than the last.
+    """
+    before = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if before:
+            gc.enable()
 
 
 @dataclass

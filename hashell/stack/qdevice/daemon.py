@@ -9,8 +9,9 @@ import shlex
 import ssl
 from collections.abc import Awaitable, Callable
 from pathlib import Path
+from typing import ClassVar
 
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING, Fault, FaultId
 from hashell.ra.subprocess_runner import RunningProcess
@@ -20,7 +21,6 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.fault_reports import report_fault
 from hashell.stack.process_setup import log_level
 from hashell.stack.qdevice.certificates import FOLDER, tls_context
-from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
 from hashell.stack.qdevice.state_machine import (
     CastVote,
@@ -46,6 +46,18 @@ _LEAST_SECONDS = 1.0
 _COMMANDS = "quorum.device.heuristics.exec_"
 
 log = logging.getLogger("qdevice")
+
+
+class BadDevice(Diagnostic):
+    """The quorum.device settings are invalid."""
+
+    code: ClassVar[str] = "H411"
+    exit_code: ClassVar[ExitCode] = ExitCode.CONFIG
+
+    problem: str
+    advice: str = ""
+    says = "the quorum device cannot be used: {problem}"
+    helps = "{advice}"
 
 
 async def read_config(client: CmapClient, node_id: int) -> QdeviceConfig:

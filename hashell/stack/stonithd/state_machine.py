@@ -17,6 +17,7 @@ into each input.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from lxml import etree
@@ -33,13 +34,13 @@ from hashell.stack.stonithd import coordinator, history_sync, power_on, power_st
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.device_registry import DeviceSpec
+from hashell.stack.stonithd.device_registry import DeviceSpec, DeviceTable
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.operations import Operations
 from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
-from hashell.stack.stonithd.registration import RegistrationResult, change_devices, change_levels
 from hashell.stack.stonithd.self_fencing import MustLeave
+from hashell.stack.stonithd.topology import Topology, read_level
 from hashell.stack.stonithd.withdrawal import Withdrawal
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
@@ -54,6 +55,49 @@ from hashell.stack.wire.stonithd.operation import (
 )
 
 _UNKNOWN = 76
+
+
+@dataclass
+class RegistrationResult:
+    """The result of a client's request to add or remove a fence device or fencing level.
+
+    `name` identifies the device or level in the notification to subscribers; if it is empty, none is sent.
+    """
+
+    outcome: Outcome
+    name: str = ""
+    effects: list[Effect] = field(default_factory=list)
+
+
+def change_devices(table: DeviceTable, element: etree._Element, now: float) -> RegistrationResult:
+    """Register or remove a fence device at a client's request (docs/protocols/ipc.md 3.5)."""
+    data = find_data(element, "id")
+    ident = (data.get("id") or "") if data is not None else ""
+    agent = (data.get("agent") or "") if data is not None else ""
+    new = element.get("st_op") == "st_device_register"
+    if data is None or not ident or (new and not agent):
+        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A fence device needs an id and an agent"))
+    if not new:
+        return RegistrationResult(SUCCESS, ident, table.remove(ident, api=True, now=now))
+    params = {str(k): str(v) for a in data.iterfind("attributes") for k, v in a.items()}
+    spec = DeviceSpec(ident, agent, params, provides_unfencing=data.get("rsc_provides", "").lower() == "unfencing")
+    return RegistrationResult(SUCCESS, ident, table.register(spec, api=True, now=now))
+
+
+def change_levels(topology: Topology, element: etree._Element) -> RegistrationResult:
+    """Add or remove a fencing level at a client's request."""
+    data = next(element.iter("fencing-level"), None)
+    level = read_level(data) if data is not None else None
+    if level is None:
+        rc = 2 if data is not None else _UNKNOWN
+        return RegistrationResult(Outcome(ExecStatus.INVALID, rc, "A fencing level needs a target and an index"))
+    if element.get("st_op") == "st_level_remove":
+        topology.remove(level[0], level[1])
+    elif not topology.add(*level):
+        return RegistrationResult(
+            Outcome(ExecStatus.INVALID, 2, "A fencing level needs an index from 1 to 9 and devices")
+        )
+    return RegistrationResult(SUCCESS, f"{level[0].value}[{level[1]}]")
 
 
 class Fencer(Operations):

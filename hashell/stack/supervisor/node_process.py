@@ -22,6 +22,7 @@ import sys
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import NoReturn
 
 from hashell.model.diagnostics import HashellError
@@ -29,9 +30,11 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import RECURRING, format_faults
 from hashell.settings import NodeSettings
 from hashell.stack.boot_id import choose_boot_id
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.fault_reports import FaultSender, receive_reports
 from hashell.stack.internal_errors import CrashingInputs
+from hashell.stack.limited_reads import read_text
 from hashell.stack.process_setup import allow_many_files, log_level, run_daemon
 from hashell.stack.supervisor import state_machine
 from hashell.stack.supervisor.fault_tracker import FaultTracker
@@ -39,7 +42,6 @@ from hashell.stack.supervisor.hang_detector import PERIOD
 from hashell.stack.supervisor.liveness_checks import LivenessChecks
 from hashell.stack.supervisor.node_lock import NodeLock
 from hashell.stack.supervisor.panic import panic
-from hashell.stack.supervisor.pause_limit import PauseLimit
 from hashell.stack.supervisor.preloading import freeze_heap
 from hashell.stack.supervisor.socket_names import HeldNames
 from hashell.stack.supervisor.state_machine import PACEMAKERD
@@ -68,6 +70,27 @@ _SUPERVISOR = "hashelld"
 Main = Callable[..., Awaitable[int]]
 
 log = logging.getLogger(_SUPERVISOR)
+
+
+class PauseLimit:
+    """The longest pause of this host that corosync.conf tolerates, by which the supervisor extends its timeouts."""
+
+    def __init__(self, corosync_conf: Path) -> None:
+        self._path = corosync_conf
+        self._version = 0, 0  # inode and modification time of the file that was read last
+        self._milliseconds = 0
+
+    def read(self) -> int:
+        """Return the limit in milliseconds, reading the file only if it has changed.
+
+        The limit never shrinks, because the cluster may not have reloaded a shorter token timeout yet.
+        """
+        with contextlib.suppress(OSError, ValueError):
+            status = self._path.stat()
+            if (version := (status.st_ino, status.st_mtime_ns)) != self._version:
+                configured = CorosyncText(read_text(self._path)).compute_exclusion_time()
+                self._version, self._milliseconds = version, max(self._milliseconds, configured)
+        return self._milliseconds
 
 
 class NodeProcess:

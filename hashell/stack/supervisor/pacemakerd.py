@@ -28,14 +28,14 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.supervisor.state_machine import MEMBERSHIP, StopCheck
 from hashell.stack.watchdog import sbd, self_fencing, stop_proof
 from hashell.stack.watchdog.manager import WatchdogManager
-from hashell.stack.watchdog.quorum_loss import QuorumLoss
 from hashell.stack.watchdog.shutdown_vote import ShutdownVote
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.permission_rules import Verdict
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.cmap import CmapType
-from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
+from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError, QuorumClient
+from hashell.stack.wire.corosync.quorum import Notification
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
@@ -50,6 +50,38 @@ _ATTRD = "attrd"
 _ANSWER_SECONDS = 10.0
 _AGAIN_SECONDS = 1.0
 _REPORT_SECONDS = 10.0  # often enough for `status` to show the fault
+_RETRY_SECONDS = 0.5
+
+
+class QuorumLoss:
+    """Tracks whether this node has lost quorum. A starting node that never had quorum does not count.
+
+    sbd reads quorum from the CIB, which stays quorate for as long as the node's controller hangs.
+    """
+
+    def __init__(self, settings: NodeSettings) -> None:
+        self._settings = settings
+        self._had_quorum = False
+        self.is_lost = False
+
+    async def follow(self) -> None:
+        """Track quorum changes until cancelled, reconnecting whenever the membership daemon restarts."""
+        while True:
+            gone = asyncio.Event()
+            client = QuorumClient(self._settings, on_event=self._update, on_lost=gone.set)
+            try:
+                with contextlib.suppress(IpcError, CorosyncError, CodecError, TimeoutError):
+                    await client.connect()
+                    await client.type()
+                    await client.track()
+                    await gone.wait()
+            finally:
+                await client.close()
+            await asyncio.sleep(_RETRY_SECONDS)
+
+    def _update(self, event: Notification) -> None:
+        self._had_quorum |= bool(event.quorate)
+        self.is_lost = self._had_quorum and not event.quorate
 
 
 class PacemakerdService(Daemon[None]):

@@ -8,12 +8,12 @@ import errno
 import fcntl
 import logging
 import os
+import signal
 import stat
 import subprocess
 import time
+from contextlib import suppress
 from pathlib import Path
-
-from hashell.stack.watchdog.feeder import start_feeder, stop_feeder
 
 log = logging.getLogger("watchdog")
 
@@ -27,6 +27,8 @@ _TAKEOVER_SECONDS, _TAKEOVER_POLL_SECONDS = 0.5, 0.005
 _DISABLE = 1
 _SYSFS = Path("/sys/class/watchdog")
 _LEGACY_DEVICE = os.makedev(10, 130)  #: /dev/watchdog, an alias of watchdog0
+_FEEDER_NAME = "hashell-watchdog-feeder"
+_FEEDER_LOOP = "while printf .; do sleep 0.5 >/dev/null; done &"
 
 
 def encode_request(command: int, machine: str) -> int:
@@ -166,3 +168,37 @@ class Watchdog:
         number = array.array("i", [value])
         fcntl.ioctl(self._fd, encode_request(command, os.uname().machine), number)
         return number[0]
+
+
+def start_feeder(device: Path, descriptor: int) -> None:
+    """Start a detached process that keeps feeding an open watchdog. Raises OSError or CalledProcessError.
+
+    The feeder is a shell loop, so that it can outlive hashelld and package upgrades. It cannot interfere with
+    self-fencing: while hashelld has the watchdog device open, no other process can open it.
+    """
+    subprocess.run(
+        ["/bin/sh", "-c", _FEEDER_LOOP, _FEEDER_NAME, str(device)],
+        stdin=subprocess.DEVNULL,
+        stdout=descriptor,
+        stderr=subprocess.DEVNULL,
+        cwd="/",
+        env={"PATH": os.defpath},
+        start_new_session=True,
+        check=True,
+    )
+
+
+def stop_feeder(device: Path) -> bool:
+    """Kill this user's background process that feeds a watchdog, and return whether there was one.
+
+    The caller must feed the watchdog from then on.
+    """
+    arguments, found = os.fsencode(f"\0{_FEEDER_NAME}\0{device}\0"), False
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            # The name comes first: reading the command line of a process that hangs in I/O can block.
+            is_shell = process.stat().st_uid == os.geteuid() and (process / "comm").read_bytes() == b"sh\n"
+            if is_shell and (process / "cmdline").read_bytes().endswith(arguments):
+                os.kill(int(process.name), signal.SIGKILL)
+                found = True
+    return found

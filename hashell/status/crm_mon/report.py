@@ -5,15 +5,16 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Sequence
+from typing import Any
 
 from lxml import etree
 
 from hashell.lightclass import replace
+from hashell.model.cib.document import attributes
 from hashell.model.cib.hidden_parts import Hidden, read_hidden, require_visible
 from hashell.model.text.xml_format import pretty
 from hashell.status.crm_mon.facts import Facts
 from hashell.status.crm_mon.fencing import write_fencing
-from hashell.status.crm_mon.json_output import report_json
 from hashell.status.crm_mon.sections import write_bans, write_operations, write_tickets
 from hashell.status.crm_mon.summary import write_summary
 from hashell.status.crm_mon.xml_report import report_xml
@@ -32,6 +33,25 @@ from hashell.status.listing.outline import Outline
 from hashell.status.listing.resource_list import write_resources
 
 _MAX_HEADLINES = 3
+# Elements that occur once and become objects. All others become lists, even with a single entry.
+_JSON_SINGLE = frozenset(
+    {
+        "summary",
+        "stack",
+        "current_dc",
+        "last_update",
+        "last_change",
+        "nodes_configured",
+        "resources_configured",
+        "cluster_options",
+        "status",
+    }
+)
+#: Elements that only hold a list.
+_JSON_LISTS = frozenset(
+    {"nodes", "resources", "node_attributes", "node_history", "failures", "fence_history", "tickets", "bans"}
+)
+_JSON_TEXTS = frozenset({"name", "id", "version", "value", "time", "exitreason", "origin", "resource"})
 
 
 def status_report(facts: Facts, form: str) -> str:
@@ -162,3 +182,30 @@ def _write_resource_list(facts: Facts, out: Outline) -> None:
     )
     write_resources(facts.ws, out, display)
     out.end()
+
+
+def report_json(element: etree._Element) -> dict[str, Any]:
+    """Convert an element of crm_mon's XML output to a JSON object.
+
+    Numeric and boolean attributes become JSON numbers and booleans. Free-text attributes remain strings.
+    """
+    out: dict[str, Any] = {name: _json_value(name, value) for name, value in attributes(element).items()}
+    for child in element:
+        tag = str(child.tag)
+        if tag in _JSON_LISTS and element.tag == "pacemaker-result":
+            out[tag] = [{"kind": str(entry.tag), **report_json(entry)} for entry in child]
+        elif tag in _JSON_SINGLE:
+            out[tag] = report_json(child)
+        elif element.tag in ("group", "clone", "bundle", "replica"):
+            out.setdefault("members", []).append({"kind": tag, **report_json(child)})
+        else:
+            out.setdefault(f"{tag}s", []).append(report_json(child))
+    return out
+
+
+def _json_value(name: str, value: str) -> str | int | bool:
+    if name in _JSON_TEXTS:
+        return value
+    if value in ("true", "false"):
+        return value == "true"
+    return int(value) if value.isascii() and value.lstrip("-").isdigit() and len(value) < 16 else value

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.checks.start_alone import check_start_alone
+from hashell.grammar.checks.objects import check_start_alone
 from hashell.grammar.editable_cib import Cib
 from tests.model.test_start_alone import DRBD, build_cib
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.checks.xml_escaping import check_old_pacemaker_values
+from hashell.grammar.checks.objects import check_old_pacemaker_values
 from hashell.grammar.configuration import Configuration
 
 

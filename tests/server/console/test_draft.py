@@ -11,7 +11,7 @@ from hashell.operations.caller import Caller
 from hashell.server.console.draft import Draft, list_additions
 from hashell.server.request_bodies import FormEdit
 from hashell.server.request_context import ServedCluster
-from hashell.stack.embedded.initial_cib import first_cib
+from hashell.stack.embedded.cluster import first_cib
 
 CONFIGURATION = """
 node 1: node1

@@ -9,7 +9,7 @@ from hashell.model.cib.document import CallOption, Rc, empty_cib
 from hashell.model.cib.version import CibVersion
 from hashell.model.text.xml_format import parse
 from hashell.stack.cib import receipts
-from hashell.stack.cib.ticket_file import TicketFile
+from hashell.stack.cib.daemon import TicketFile
 from hashell.stack.cib.ticket_records import TAG, Record, TicketRecords
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import SYNC, Node

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.cib.digest import digest_v2
 from hashell.model.cib.document import copy_tree
 from hashell.model.text.xml_format import compact, parse
-from hashell.stack.repeat_filter import RepeatFilter
+from hashell.stack.process_setup import RepeatFilter
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.corosync import cpg
 from hashell.stack.wire.peers.frame import ClusterMessage, encode

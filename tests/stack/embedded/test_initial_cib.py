@@ -8,7 +8,7 @@ import pytest
 
 from hashell.cli import main
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.embedded.initial_cib import first_cib
+from hashell.stack.embedded.cluster import first_cib
 
 STATEMENTS = (
     "primitive fencing stonith:fence_embedded op monitor interval=60s timeout=20s\nrsc_defaults resource-stickiness=1\n"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.membership.clock_reader import ClockReader
+from hashell.stack.membership.ring_host import ClockReader
 
 SCHEDSTAT = Path("/proc/self/schedstat")
 

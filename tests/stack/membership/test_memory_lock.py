@@ -10,7 +10,7 @@ import pytest
 
 PROGRAM = """
 import os, resource, sys
-from hashell.stack.membership.memory_lock import lock_memory
+from hashell.stack.membership.daemon import lock_memory
 if sys.argv[1] == "limited":
     resource.setrlimit(resource.RLIMIT_MEMLOCK, (65536, 65536))
     if os.geteuid() == 0:

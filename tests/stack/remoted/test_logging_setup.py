@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from hashell.stack.log_file import LineFormatter, LogFile
+from hashell.stack.process_setup import RepeatFilter
 from hashell.stack.remoted.daemon import configure_logging
-from hashell.stack.repeat_filter import RepeatFilter
 
 
 def logger(folder: Path) -> logging.Logger:

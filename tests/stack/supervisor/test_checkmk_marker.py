@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.supervisor.checkmk_marker import keep_marker
+from hashell.stack.hashelld import keep_marker
 
 
 def test_marker_is_a_socket_until_the_node_stops(tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ import socket
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
-from hashell.stack.supervisor.pause_limit import PauseLimit
+from hashell.stack.supervisor.node_process import PauseLimit
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 
 

@@ -158,7 +158,10 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     "fencing_lease/lease_guard.py": {
         "cannot record virtual IP": Gap("is tried once per start, and matters only if the lease is enabled later")
     },
-    "hashelld.py": {"hashelld stopped": OFFLINE},
+    "hashelld.py": {
+        "hashelld stopped": OFFLINE,
+        "cannot create": LogOnly("concerns only Checkmk, which reports missing data"),
+    },
     "lrmd/daemon.py": {"in main()": EXITS},
     "lrmd/executor_base.py": {"dropped an executor request": BAD_CLIENT, "cannot get the metadata": ANSWERED},
     "lrmd/fence_resources.py": {"connection to the fencer lost": RECONNECTS},
@@ -249,7 +252,6 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
         "refused the request": BAD_MESSAGE,
     },
     "stonithd/watchdog_fencing.py": {"cannot self-fence": UNCLEAN},
-    "supervisor/checkmk_marker.py": {"cannot create": LogOnly("concerns only Checkmk, which reports missing data")},
     "supervisor/node_process.py": {
         "could not be started": EXITS,
         "cannot be imported": OFFLINE,

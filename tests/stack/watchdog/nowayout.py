@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from hashell.stack.watchdog.feeder import stop_feeder
+from hashell.stack.watchdog.device import stop_feeder
 from tests.support.patience import DEADLINE, until
 
 _SET_OPTIONS, _SET_TIMEOUT = 4, 6

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.membership.rejected_packets import Rejections
+from hashell.stack.membership.ring_host import Rejections
 from hashell.status.membership.absent_nodes import Absence
 from hashell.status.membership.advice import advice
 from hashell.status.membership.lease_view import LeaseView

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Self
 
 from hashell.stack.effects import Effect, Exit, LogLine
-from hashell.stack.membership.cmap import messages as m
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.totem.packets import RingId
-from hashell.stack.wire.corosync.binary_codec import CsError
+from hashell.stack.wire.corosync.binary_codec import MAR_NAME, U8, CsError, Data, Message, at
 from hashell.stack.wire.corosync.cmap import (
     NO_VALUE,
     NUMBERS,
@@ -22,6 +22,7 @@ from hashell.stack.wire.corosync.cmap import (
     TRACK_PREFIX,
     CmapType,
     CmapValue,
+    encode_value,
     number,
     text,
 )
@@ -60,6 +61,36 @@ READ_ONLY_KEYS = tuple(
         "clear_node_high_bit",
     )
 )
+REASON_SYNC = 0
+REASON_NEW_VERSION = 1
+KEY = b"totem.config_version"
+
+
+class Keys(Message):
+    """A multicast of cmap values. Only totem.config_version is ever sent (docs/protocols/totem.md 5.3)."""
+
+    ID = 0
+    reason: int = at(16, U8)
+    count: int = at(24, U8)
+    name: bytes = at(48, MAR_NAME)
+    kind: int = at(312, U8)
+    value: bytes = at(320, Data("Q"))
+
+    @classmethod
+    def version(cls, reason: int, version: int) -> Self:
+        """Build a config_version message. Version 0 (not configured) is sent as an untyped value."""
+        value = encode_value(CmapType.U64, version) if version else b""
+        return cls(reason, 1, KEY, CmapType.U64 if version else 0, value)
+
+    def config_version(self) -> int | None:
+        """Return the sender's corosync.conf `config_version` (0 if unset), or None if this message has no such key."""
+        if not self.count or self.name != KEY:
+            return None
+        known = self.kind == CmapType.U64 and len(self.value) == 8
+        return int(CmapValue(self.kind, self.value).python()) if known else 0
+
+
+MESSAGES: tuple[type[Message], ...] = (Keys,)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +110,7 @@ class Cmap:
     """
 
     service_id = 0
-    messages = m.MESSAGES
+    messages = MESSAGES
 
     def __init__(self, me: int, out: list[Effect], send: Callable[[bytes], None], config_version: int) -> None:
         self.me = me
@@ -238,7 +269,7 @@ class Cmap:
                 self.put_number(prefix + "join_count", CmapType.U32, count)
                 self.put_text(prefix + "status", "joined")
 
-    def message(self, nodeid: int, message: m.Keys) -> None:
+    def message(self, nodeid: int, message: Keys) -> None:
         version = message.config_version()
         if version is None:
             return
@@ -250,14 +281,14 @@ class Cmap:
         """Announce the config_version to the other nodes if a reload changed it."""
         if version != self.version:
             self.version = version
-            self.send(m.Keys.version(m.REASON_NEW_VERSION, version).encode())
+            self.send(Keys.version(REASON_NEW_VERSION, version).encode())
 
     def sync_init(self, trans: tuple[int, ...], members: tuple[int, ...], ring: RingId) -> None:
         self._trans = tuple(x for x in members if x != self.me)
         self._highest = self.version  # only a node with an outdated configuration exits
 
     def sync_process(self) -> bool:
-        self.send(m.Keys.version(m.REASON_SYNC, self.version).encode())
+        self.send(Keys.version(REASON_SYNC, self.version).encode())
         return True
 
     def sync_activate(self) -> None:

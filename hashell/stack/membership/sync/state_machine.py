@@ -10,9 +10,24 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from hashell.stack.membership.sync.messages import Barrier, ServiceBuild
 from hashell.stack.membership.totem.packets import NO_RING, RingId
-from hashell.stack.wire.corosync.binary_codec import Catalogue, CodecError
+from hashell.stack.wire.corosync.binary_codec import I32, U32, U64, Catalogue, CodecError, Message, Record, Slots, at
+
+RING_ID = Record(RingId, U32, U64)
+
+
+class Barrier(Message):
+    ID = 0
+    ring: RingId = at(16, RING_ID)
+
+
+class ServiceBuild(Message):
+    """The message in which a node lists its Corosync services for synchronisation after a membership change."""
+
+    ID = 1
+    ring: RingId = at(16, RING_ID)
+    services: tuple[int, ...] = at(32, Slots(I32, 128))
+
 
 _MESSAGES = Catalogue[Barrier | ServiceBuild]("sync message", (Barrier, ServiceBuild))
 

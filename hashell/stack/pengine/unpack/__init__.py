@@ -12,24 +12,23 @@ from hashell.model.values.dates import DateTime, from_epoch
 from hashell.model.values.rules import compare_versions
 from hashell.model.values.scalars import is_true, scan_integer
 from hashell.stack.pengine.diagnostics import config_error, config_warning
-from hashell.stack.pengine.enums import QuorumPolicy
-from hashell.stack.pengine.unpack.cib_sections import find_unique_element
+from hashell.stack.pengine.enums import QuorumPolicy, Variant
+from hashell.stack.pengine.unpack.cib_sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.unpack.cluster_options import unpack_options
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
 from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints
-from hashell.stack.pengine.unpack.fencing_topology import check_fencing_levels
 from hashell.stack.pengine.unpack.history.config_changes import check_definitions
 from hashell.stack.pengine.unpack.node_health import apply_health
 from hashell.stack.pengine.unpack.node_scores import apply_criteria
 from hashell.stack.pengine.unpack.nodes import unpack_nodes
-from hashell.stack.pengine.unpack.resources.instance_counts import count_resources
 from hashell.stack.pengine.unpack.resources.remote_connections import create_implicit_nodes
-from hashell.stack.pengine.unpack.resources.settings import unpack_resources, unpack_tags
+from hashell.stack.pengine.unpack.resources.settings import is_disabled, unpack_resources, unpack_tags
 from hashell.stack.pengine.unpack.status import unpack_status
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 __all__ = [
@@ -40,6 +39,7 @@ __all__ = [
     "unpack_cluster",
     "unpack_constraints",
 ]
+_MAX_INDEX = 9
 
 
 def effective_now(cib: _Element, now: DateTime) -> DateTime:
@@ -85,3 +85,33 @@ def unpack_constraints(ws: WorkingSet) -> None:
     """Create the node health constraints, then parse the configured constraints in document order."""
     apply_health(ws)
     unpack_constraint_section(ws)
+
+
+def check_fencing_levels(ws: WorkingSet) -> None:
+    """Report fencing levels whose index is missing or out of range (docs/protocols/scheduler-model.md 14.6)."""
+    for id, level in iter_children_with_id(ws, find_unique_element(ws.cib, "fencing-topology"), "fencing-level"):
+        index, _ = scan_integer(level.get("index"))
+        if index is None or not 1 <= index <= _MAX_INDEX:
+            config_error(
+                ws, "fencing-level", level, id=id, value=f"the level's index must be a number from 1 to {_MAX_INDEX}"
+            )
+
+
+def count_resources(ws: WorkingSet) -> None:
+    """Count the total, disabled and blocked instances, for the status (docs/protocols/scheduler-model.md 0)."""
+    for rsc in ws.resources:
+        _count(ws, rsc)
+
+
+def _count(ws: WorkingSet, rsc: Resource) -> None:
+    if rsc.variant == Variant.PRIMITIVE:
+        if rsc.removed and not rsc.active_nodes:
+            return
+        ws.ninstances += 1
+        if is_disabled(rsc):
+            ws.disabled_resources += 1
+        if rsc.blocked:
+            ws.blocked_resources += 1
+        return
+    for child in rsc.children:
+        _count(ws, child)

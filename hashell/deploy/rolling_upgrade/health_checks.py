@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Sequence
-from typing import Protocol
+from collections.abc import Callable, Collection, Coroutine, Sequence
+from typing import Any, Protocol, TypeVar
 
+from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
-from hashell.deploy.local_cluster import MEMBER_STATES, LocalCluster
+from hashell.deploy.local_cluster import MEMBER_STATES
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 
+T = TypeVar("T")
 _WELL_SECONDS = 240.0
 _ONLINE_SECONDS = 240.0
 _POLL_SECONDS = 0.5
@@ -22,8 +24,17 @@ _SILENT_SECONDS = 5.0
 _LEAVE_SECONDS = 15.0
 
 
-class MonitoredCluster(LocalCluster, Protocol):
-    """The additional cluster queries that a rolling operation needs. Every method may raise HashellError."""
+class MonitoredCluster(Protocol):
+    """The cluster queries that a rolling operation needs. Every method may raise HashellError."""
+
+    def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
+        """Call an async function with a connection to the local cluster, and return its result."""
+
+    def settle(self) -> ExitCode:
+        """Wait until the cluster is idle. Return a non-OK code on timeout."""
+
+    def node_state(self, name: str) -> str:
+        """Return a node's state as `hashell status` displays it, or "unknown" if there is no such node."""
 
     def troubles(self) -> Sequence[str]:
         """Describe the current problems; empty if all nodes are online and no resource has failed."""

@@ -21,6 +21,36 @@ __all__ = ["cib_file", "hashell", "pytest_addoption"]
 #: These need Chromium, or root and hours, so they run only when named on the command line.
 collect_ignore = ["browser", "lab", "vm"]
 
+#: pytest explains a failed assertion only in test modules and in these.
+MODULES_WITH_ASSERTIONS = (
+    "tests.agenttools.fake_daemons",
+    "tests.deploy.archive.saved_node",
+    "tests.examples.sites",
+    "tests.health.embedded_cluster",
+    "tests.lab.deploy.commands",
+    "tests.lab.deploy.units",
+    "tests.lab.fencing.sbd_hosts",
+    "tests.lab.membership.site_hosts",
+    "tests.operations.database",
+    "tests.operations.refusals",
+    "tests.operations.site",
+    "tests.shell.embedded_cluster",
+    "tests.simulation.database_run",
+    "tests.simulation.fencing_stage",
+    "tests.simulation.switchover_stage",
+    "tests.simulation.udpu_cluster",
+    "tests.stack.cib.daemons",
+    "tests.stack.corosyncconf.samples",
+    "tests.stack.crmd.failover.slow_fencing",
+    "tests.stack.crmd.failover.worlds",
+    "tests.stack.embedded.calm_site",
+    "tests.stack.embedded.website",
+    "tests.stack.stonithd.self_fencing",
+    "tests.stack.supervisor.core_node",
+    "tests.vm.failover",
+)
+pytest.register_assert_rewrite(*MODULES_WITH_ASSERTIONS)
+
 settings.register_profile("any machine", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")
 

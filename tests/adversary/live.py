@@ -22,7 +22,7 @@ from hashell.stack.wire.corosync.binary_codec import Message, Name, Text
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from tests.adversary.texts import EVERY
 from tests.stack.embedded import variations
-from tests.stack.embedded.test_bad_input import CONFIG, Calm, Site
+from tests.stack.embedded.calm_site import CONFIG, Calm, Site
 from tests.support.patience import until
 
 RINGS: dict[str, ModuleType] = {"cmap": cmap, "cpg": cpg, "quorum": quorum, "votequorum": votequorum, "cfg": cfg}

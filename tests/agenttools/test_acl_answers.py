@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.exit_codes import ExitCode
 from tests.agenttools.conftest import Run
-from tests.model.cib.test_hidden_parts import restrict
+from tests.model.cib.acls import restrict
 
 
 @pytest.fixture(autouse=True)

@@ -13,7 +13,7 @@ from hashell.model.cib_requests.processing import CibRequest, RequestContext, pe
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
-from tests.agenttools.test_tools import Tools, tools
+from tests.agenttools.fake_daemons import Tools, tools
 
 __all__ = ["tools"]
 #: What booth writes with a grant.

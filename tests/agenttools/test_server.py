@@ -17,7 +17,7 @@ from hashell.ra.bundled_agents import TOOLS
 from hashell.ra.environment import tools_socket
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd import tool_activation
-from tests.agenttools.test_tools import Tools
+from tests.agenttools.fake_daemons import Tools
 from tests.support.patience import until
 
 

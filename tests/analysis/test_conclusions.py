@@ -9,8 +9,8 @@ from lxml import etree
 
 from hashell.analysis.document import Document
 from hashell.analysis.page import render_page
+from tests.analysis.log_lines import FENCED, LOSS, UNKNOWN
 from tests.analysis.reports import analyze_log, analyze_paths, list_causes
-from tests.analysis.test_causes import FENCED, LOSS, UNKNOWN
 from tests.stack.pengine.cibs import cib, primitive, ran, state
 
 SCHEDULER = "n1 pacemaker-schedulerd[8]:"

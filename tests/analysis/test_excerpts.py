@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.analysis.log_lines import FENCED, LOSS, UNKNOWN
 from tests.analysis.reports import analyze_log, analyze_paths, list_causes
-from tests.analysis.test_causes import FENCED, LOSS, UNKNOWN
 
 TIMEOUT, RING, _, GONE, SCHEDULED = LOSS
 UNEXPECTED = "00:12 n1 pacemaker-controld[9]: warning: Stonith/shutdown of node n2 was not expected"

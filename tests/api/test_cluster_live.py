@@ -13,7 +13,7 @@ import pytest
 
 from hashell import api
 from tests.api.site import WEB, WITHOUT_DISK, list_changes, locate
-from tests.shell.test_live_tools import cluster, run  # noqa: F401
+from tests.shell.embedded_cluster import cluster, run  # noqa: F401
 from tests.support.patience import DEADLINE
 
 ACLS = """\

@@ -9,7 +9,7 @@ import time
 
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus
-from tests.stack.lrmd.test_state_machine import Bench, runs
+from tests.stack.lrmd.core_bench import Bench, runs
 
 FEW, MANY = 30, 3000
 _RUNS = 3000

@@ -8,7 +8,7 @@ from pathlib import Path
 from hashell.client.remote_node import OwnRemoteNode, own_remote_node
 from hashell.settings import NodeSettings
 from tests.stack.lrmd.conftest import settings
-from tests.stack.remoted.test_daemon import remote_node
+from tests.stack.remoted.clusternode import remote_node
 
 __all__ = ["settings"]
 

@@ -27,7 +27,7 @@ from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
-from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
+from tests.stack.cib.daemons import DUMMY, Stack, connected, stack  # noqa: F401
 from tests.support.patience import DEADLINE
 
 

@@ -16,6 +16,7 @@ from hashell.model.fencing_lease_policy import SchedulerInputPreparer, find_cove
 from hashell.model.values.dates import local_now
 from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
+from tests.conformance.fencing_order import after_fencing
 from tests.conformance.scheduler_runner import cases_dir, load
 
 _EVERY = 16
@@ -54,31 +55,6 @@ def losses(cib: etree._Element) -> Iterator[tuple[str, etree._Element]]:
 
 def decided(cib: etree._Element) -> Schedule:
     return schedule(copy.deepcopy(cib), now=local_now(1_795_431_600, 0))
-
-
-def after_fencing(graph: etree._Element) -> dict[str, bool]:
-    """Return whether each start waits for fencing, by its key and node."""
-    waits: dict[str, bool] = {}
-    inputs: dict[str, list[str]] = {}
-    for synapse in graph.iterfind("synapse"):
-        before = [each.get("id", "") for each in synapse.iterfind("inputs/trigger/*")]
-        inputs.update({action.get("id", ""): before for action in synapse.iterfind("action_set/*")})
-
-    def waiting(id: str, fencings: set[str]) -> bool:
-        seen, todo = {id}, [id]
-        while todo:
-            new = set(inputs.get(todo.pop(), ())) - seen
-            if new & fencings:
-                return True
-            seen |= new
-            todo.extend(new)
-        return False
-
-    fencings = {each.get("id", "") for each in graph.iter("crm_event") if each.get("operation") == "stonith"}
-    for action in graph.iter("rsc_op"):
-        if action.get("operation") == "start":
-            waits[f"{action.get('operation_key')} {action.get('on_node')}"] = waiting(action.get("id", ""), fencings)
-    return waits
 
 
 def check(name: str, *, plain: bool) -> int:

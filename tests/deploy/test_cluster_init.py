@@ -27,7 +27,7 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, pa
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.membership.output_formats import status_json
 from hashell.status.membership.ring_status import RingView
-from tests.deploy.host_setup.test_system import Machine
+from tests.deploy.host_setup.fake_host import Machine
 from tests.support.hashellcommand import parse_words
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}

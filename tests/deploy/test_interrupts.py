@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import cast
 
 import pytest
 from lxml import etree
@@ -39,11 +39,11 @@ from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.status.simulation.outages import check_leaves_nothing
+from tests.deploy.host_files import TWO, Disk
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
 
 KEYS = [signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM, signal.SIGTSTP]
-TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
 
 
 class Told(list[str]):
@@ -137,32 +137,6 @@ def test_what_cannot_be_taken_back_is_done_to_its_end(ends: list[int]) -> None:
         press_all()
     signal.raise_signal(signal.SIGTERM)
     assert ends == [signal.SIGTERM]
-
-
-class Disk(Host):
-    """A machine whose files are in a folder; `fails` names the beginning of a command that does not work there."""
-
-    def __init__(self, folder: Path, name: str, fails: str = "", press: str = "") -> None:
-        settings = NodeSettings(
-            corosync_conf=folder / name / "corosync.conf", authkey=folder / name / "authkey", state_dir=folder / name
-        )
-        super().__init__(name, settings, local=True)
-        object.__setattr__(self, "asked", list[str]())
-        object.__setattr__(self, "fails", fails)
-        object.__setattr__(self, "press", press)
-        settings.corosync_conf.parent.mkdir(exist_ok=True)
-        settings.corosync_conf.write_text(generate_corosync_conf("office", TWO))
-
-    def write(self, path: Path, data: bytes, mode: int = 0o644, **options: Any) -> None:
-        super().write(self.settings.corosync_conf.parent / path.name, data, mode, **options)
-
-    def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
-        self.asked.append(command)
-        if self.press and self.press in command:
-            signal.raise_signal(signal.SIGINT)
-        if "hashell" in command.split(" cat ")[0] and "cluster" in command or "systemctl" in command:
-            return subprocess.CompletedProcess(command, int(bool(self.fails) and self.fails in command), b"", b"no\n")
-        return super().run(command, data)
 
 
 def test_a_node_that_does_not_stop_is_not_called_taken_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,7 +19,7 @@ from hashell.shell.commands.cluster.backup import _with_current_records
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.membership.state_files import RingStorage
-from tests.deploy.archive.test_backup import Saved
+from tests.deploy.archive.saved_node import Saved
 from tests.deploy.hosts import NODES
 
 CIB = f"""<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="4"><configuration><crm_config>

@@ -21,7 +21,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.embedded import plan as embedded_plan
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from tests.operations.test_forced_promotion_live import load_database, run  # noqa: F401
+from tests.operations.database import load_database, run  # noqa: F401
 from tests.support.patience import wait_until
 
 

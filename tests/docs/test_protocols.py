@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from tests.stack.cib.test_daemon import connected, stack  # noqa: F401
+from tests.stack.cib.daemons import connected, stack  # noqa: F401
 from tests.support.patience import DEADLINE, wait_until
 
 REPO = Path(__file__).resolve().parents[2]

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell import api
-from tests.examples.test_examples import Site
+from tests.examples.sites import Site
 from tests.support.examples import CONFIGURATIONS
 
 

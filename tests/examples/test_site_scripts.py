@@ -15,7 +15,7 @@ from hashell.grammar.render.formatter import format_text
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.commands.cluster import setup, site_scripts
 from tests.deploy.preparation.sites import StubHost, build_site
-from tests.examples.test_examples import EXAMPLES
+from tests.examples.sites import EXAMPLES
 from tests.support.examples import SITE_SCRIPTS
 from tests.support.hashellcommand import CIB
 

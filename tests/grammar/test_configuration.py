@@ -18,26 +18,7 @@ from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selectors import select
 from hashell.model.diagnostics import HashellError
 from tests.conformance import crm_vectors
-
-PARSER = CrmParser()
-EMPTY = """<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes><node id="1" uname="node1"/></nodes>
-<resources/><constraints/></configuration><status/></cib>"""
-
-
-def config(text: str = "", mode: Mode = Mode.UPDATE) -> Configuration:
-    made = Configuration(etree.fromstring(EMPTY, etree.XMLParser(remove_blank_text=True)), parser=PARSER)
-    return load(made, text, mode)
-
-
-def load(made: Configuration, text: str, mode: Mode = Mode.UPDATE) -> Configuration:
-    apply_statements(made, PARSER.parse_text(text).check(), mode)
-    return made
-
-
-def reloaded(text: str) -> str:
-    made = config()
-    erase(made)
-    return load(made, text).show(reveal=True)
+from tests.grammar.working_copies import PARSER, config, load, reloaded
 
 
 def test_ids_follow_the_specification() -> None:
@@ -213,7 +194,6 @@ def test_text_survives_a_round_trip(
 
 def test_comment_before_a_cluster_wide_fencing_topology_is_kept() -> None:
     from hashell.grammar.edit.statements import Mode, apply_statements
-    from hashell.grammar.parse.parser import CrmParser
 
     config = Configuration(
         etree.fromstring(

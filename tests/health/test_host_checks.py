@@ -27,8 +27,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.membership.lease_view import LeaseView
 from tests.health.conftest import Settle
+from tests.health.primitives import HOST, build_primitive
 
-HOST = Host("node1", NodeSettings(), local=True)
 DRBD = 'class="ocf" provider="linbit" type="drbd"'
 
 
@@ -37,13 +37,6 @@ def inspect(resources: str, directory: Path, id: str) -> list[str]:
     requirements = Requirements(query, NodeSettings(ocf_root=directory), "node1", {}, directory)
     wanted = [each for one in query.primitives() for each in requirements.list_for(one) if each.failure.id == id]
     return [check.message for check in host_checks.evaluate(HOST, wanted) if check.state is State.PROBLEM]
-
-
-def build_primitive(agent: str, name: str, value: object) -> str:
-    return (
-        f'<primitive id="{agent}" class="ocf" provider="heartbeat" type="{agent}">'
-        f'<instance_attributes><nvpair name="{name}" value="{value}"/></instance_attributes></primitive>'
-    )
 
 
 def pretend_live(context: Context, **access: Host | str) -> Context:

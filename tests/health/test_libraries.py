@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from hashell.health import libraries, probe_script
-from tests.health.test_host_checks import HOST
+from tests.health.primitives import HOST
 
 
 def test_replaced_program_is_reported_only_for_the_given_units(tmp_path, monkeypatch):

@@ -16,7 +16,7 @@ from hashell.status.membership.advice import advice, list_link_faults
 from hashell.status.membership.output_formats import status_json
 from hashell.status.membership.peer_views import NOT_INSTALLED, parse_view
 from hashell.status.membership.ring_status import LinkView, RingView, Stalls
-from tests.status.membership.test_ring import seen
+from tests.status.membership.samples import seen
 
 LINK = LinkView(3, 0, "10.0.0.2", "10.0.0.3", True)
 

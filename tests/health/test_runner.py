@@ -25,7 +25,7 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.data_sources.health_watch import HealthWatch
 from tests.health.conftest import Settle
-from tests.stack.test_cloud import NITRO, write_dmi
+from tests.stack.dmi import NITRO, write_dmi
 from tests.support.hashellcommand import Hashell
 
 WEB = "primitive web Dummy op monitor interval=10s\n"

@@ -6,7 +6,7 @@ import asyncio
 
 from hashell.model.events import EventId
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from tests.health.test_unblock import cluster as cluster
+from tests.health.embedded_cluster import cluster as cluster
 from tests.support.hashellcommand import Hashell
 from tests.support.patience import wait_until
 

@@ -4,25 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from hashell.stack.embedded.cluster import EmbeddedCluster
+from tests.health.embedded_cluster import cluster
 from tests.support.hashellcommand import Hashell
 from tests.support.patience import wait_until
 
-
-@pytest.fixture
-def cluster(hashell: Hashell, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[EmbeddedCluster]:
-    monkeypatch.delenv("CIB_file")
-    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "embedded"))
-    try:
-        assert hashell("-w", "cluster", "start", "--embedded", "2").code == 0
-        yield EmbeddedCluster()
-    finally:
-        hashell("cluster", "destroy", "-y")
+__all__ = ["cluster"]  # fixtures
 
 
 def cut_power(hashell: Hashell, cluster: EmbeddedCluster) -> None:

@@ -2,29 +2,13 @@
 
 from __future__ import annotations
 
-import importlib
-import pkgutil
 from dataclasses import fields
 from string import Formatter
 
 import pytest
 
-import hashell
 from hashell.model.diagnostics import Diagnostic
-
-
-def every_diagnostic() -> list[type[Diagnostic]]:
-    for module in pkgutil.walk_packages(hashell.__path__, "hashell."):
-        if not module.name.endswith("__main__"):
-            importlib.import_module(module.name)
-    found: list[type[Diagnostic]] = []
-    waiting = [Diagnostic]
-    while waiting:
-        for kind in waiting.pop().__subclasses__():
-            if kind.__module__.startswith("hashell."):
-                found.append(kind)
-            waiting.append(kind)
-    return found
+from tests.model.diagnostic_classes import every_diagnostic
 
 
 def test_codes_are_unique_and_well_formed() -> None:

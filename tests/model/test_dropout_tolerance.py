@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.dropout_tolerance import find_tolerant_resources
-from tests.client.fencing.test_devices import configured
+from tests.grammar.constraint_text.constraints import configured
 
 SERVICES = "primitive disk Dummy\nprimitive db Dummy\ngroup store disk db\nprimitive web Dummy\n"
 POWER = "primitive power stonith:fence_ipmilan\n"

@@ -10,7 +10,7 @@ from hashell.model import ring_timing
 from hashell.model.query import CibQuery
 from hashell.model.ring_timing import RingTiming
 from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, find_hazards, read_settings
-from tests.client.fencing.test_devices import configured
+from tests.grammar.constraint_text.constraints import configured
 
 TOKENS = [0.15 * 400 ** (step / 12) for step in range(13)]
 SBD = "rsc_template t stonith:fence_sbd params devices=/dev/a\nprimitive f @t {}\n"

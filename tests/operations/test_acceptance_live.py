@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 
 from hashell.model.exit_codes import ExitCode
-from hashell.ra.bundled_agents import AGENTS
+from tests.operations.refusals import (
+    DATABASE,
+    assert_request_is_refused,
+    assert_script_is_refused,
+    install_database,
+    run_script,
+    show,
+)
 from tests.server.harness import HASHELL, Site, served_cluster
 from tests.support.patience import wait_until
 
@@ -19,10 +25,6 @@ primitive shop ocf:pacemaker:Dummy
 location only-here shop rule -inf: #cluster-name ne embedded
 location web-home web 1000: node3
 """
-DATABASE = """
-primitive db ocf:test:Database op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
-clone dbs db meta promotable=true
-"""
 
 
 @pytest.fixture(scope="module")
@@ -31,41 +33,6 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     with served_cluster(tmp_path_factory.mktemp("site"), 3, CONFIGURATION) as running:
         install_database(running)
         yield running
-
-
-def install_database(site: Site) -> None:
-    """Install `ocf:test:Database`. It is a copy of `Stateful`, but counts as data like any other promotable agent."""
-    agent = site.cluster.base / "resource.d/test/Database"
-    agent.parent.mkdir(exist_ok=True)
-    agent.write_text((AGENTS / "ocf/Stateful").read_text())
-    agent.chmod(0o755)
-
-
-def run_script(site: Site, script: str) -> subprocess.CompletedProcess[str]:
-    words = [*HASHELL, "-F", "-y", "--output-as=json", "-f", "-"]
-    return subprocess.run(words, env=site.environment, input=script, capture_output=True, text=True)
-
-
-def show(site: Site) -> str:
-    return site.shell("configure", "show")
-
-
-def assert_script_is_refused(site: Site, script: str, risk: str) -> None:
-    before, done = show(site), run_script(site, script)
-    assert done.returncode == ExitCode.REFUSED, done.stderr
-    errors = [json.loads(line) for line in done.stderr.splitlines() if '"risk-not-accepted"' in line]
-    assert risk in [error["fields"]["risk"] for error in errors]
-    assert show(site) == before
-
-
-def assert_request_is_refused(site: Site, path: str, body: dict[str, object], risk: str) -> None:
-    server, before = site.serve(), show(site)
-    plan = server.request("POST", f"{path}/plan", body, site.admin_token).json
-    assert risk in plan["risks"]
-    reply = server.request("POST", f"{path}/apply", {**body, "expect": plan["id"]}, site.admin_token)
-    assert (reply.status, reply.json["error"]) == (409, "risk-not-accepted")
-    (error,) = (each for each in reply.json["diagnostics"] if each["risk"] == risk)
-    assert f'"accept_risks": ["{risk}"]' in error["remedy"] and show(site) == before
 
 
 def test_rename_that_stops_a_resource_changes_nothing_without_confirmation(site: Site) -> None:

@@ -13,7 +13,7 @@ from hashell.client.sources import LiveSource
 from hashell.operations.fencing import FencingReasons, FencingWatch
 from hashell.settings import NodeSettings
 from tests.status.clusters import cluster
-from tests.tui.data_sources.test_clusters import FailingFencer
+from tests.tui.data_sources.failing_fencer import FailingFencer
 
 STOP = '<lrm_rsc_op operation="stop" operation_key="www_stop_0" rc-code="1" op-status="0" exit-reason="will not die"/>'
 

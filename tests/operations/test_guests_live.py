@@ -21,7 +21,7 @@ from hashell.operations.harm import Risk
 from hashell.operations.runner import find_action_risks
 from hashell.shell.session import Session
 from hashell.tui.cluster_changes.preview import planned_action, preview_change
-from tests.operations.test_runner_live import source_of
+from tests.operations.sources import source_of
 from tests.server.harness import Site, served_cluster
 from tests.support.patience import wait_until
 

@@ -11,7 +11,7 @@ import pytest
 
 from hashell.shell.commands.cluster import setup
 from tests.grammar.constraint_text.constraints import configured
-from tests.operations.test_acceptance_live import (
+from tests.operations.refusals import (
     DATABASE,
     assert_request_is_refused,
     assert_script_is_refused,

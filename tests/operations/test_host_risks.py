@@ -17,12 +17,12 @@ from hashell.operations.risks import find_commit_risks
 from hashell.settings import NodeSettings
 from hashell.status.simulation.hypothetical_cluster import as_if_started
 from tests.grammar.constraint_text.constraints import configured
+from tests.operations.samba import DEFAULTS
 
 UNIT = "primitive web systemd:web\n"
 MOUNT = "primitive disk Filesystem params device=/dev/sdb directory=/srv/share fstype=ext4\n"
 SAMBA = f"{MOUNT}primitive files systemd:smbd\n"
 PINNED = "location pin web -inf: node2\n"
-DEFAULTS = "[global]\n\tpath = \n\tprintable = No\n\tread only = Yes\n\tstrict sync = Yes\n\twrite list = \n"
 Install = Callable[[str, str], None]
 
 

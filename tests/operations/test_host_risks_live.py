@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.operations import test_acceptance_live
-from tests.operations.test_acceptance_live import assert_request_is_refused, assert_script_is_refused, run_script, show
-from tests.operations.test_host_risks import DEFAULTS
+from tests.operations import refusals
+from tests.operations.refusals import assert_request_is_refused, assert_script_is_refused, run_script, show
+from tests.operations.samba import DEFAULTS
 from tests.server.harness import Site, served_cluster
 
 #: `hashell`, changed to inspect embedded nodes too, each through a local shell.
@@ -70,7 +70,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 def test_script_and_http_are_refused_until_the_risk_is_accepted(
     site: Site, monkeypatch: pytest.MonkeyPatch, risk: str, text: str, program: str, script: str
 ) -> None:
-    monkeypatch.setattr(test_acceptance_live, "HASHELL", HASHELL)
+    monkeypatch.setattr(refusals, "HASHELL", HASHELL)
     for name, answer in (SAFE | {program: script}).items():
         install(site, f"bin/{name}", answer)
     assert_script_is_refused(site, f"configure\n{text}\ncommit force\n", risk)

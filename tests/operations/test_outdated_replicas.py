@@ -21,7 +21,7 @@ from hashell.operations.actions import Action
 from hashell.operations.caller import Caller
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.simulation.resulting_cib import cib_after_transition
-from tests.operations.test_commit import AGENTS, FENCING, OVERRIDE, Site, attributes, prop
+from tests.operations.site import AGENTS, FENCING, OVERRIDE, Site, attributes, prop
 from tests.shell.runningcib import let_run
 
 ALL = "node1 node2 node3"

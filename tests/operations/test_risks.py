@@ -23,8 +23,9 @@ from hashell.status.membership.absent_nodes import Membership
 from hashell.status.simulation.plan import plan_of
 from hashell.tui.cluster_changes.preview import forecast
 from hashell.tui.config_editor.review_text import describe_risks
-from tests.model.test_start_alone import HOLDER
-from tests.model.test_start_alone import build_cib as build_pair
+from tests.model.two_nodes import HOLDER
+from tests.model.two_nodes import build_cib as build_pair
+from tests.operations.cibs import build_cib
 from tests.stack.crmd.remote.remotecluster import cluster
 from tests.stack.pengine import cibs
 
@@ -64,13 +65,6 @@ def test_a_new_address_is_a_risk_if_pacemaker_holds_the_connection(
         not runs_hashell
     )
     assert len(describe_risks(before, after, None)) == len(risks), "the monitor's editor shows it too"
-
-
-def build_cib(resources: str, constraints: str = "", *names: str, **options: str) -> etree._Element:
-    """Return a CIB in which the named resources run on n1."""
-    states = cibs.state(1, "".join(map(cibs.ran, names))) + cibs.state(2)
-    config = cibs.options(**{"stonith_enabled": "false", **options})
-    return etree.fromstring(cibs.cib(resources, constraints=constraints, states=states, config=config))
 
 
 def risks_of(action: Action, cib: etree._Element) -> list[Risk]:

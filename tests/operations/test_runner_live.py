@@ -14,11 +14,11 @@ import pytest
 from hashell import api
 from hashell.cli import main
 from hashell.client.connection import Connection
-from hashell.client.sources import LiveSource
 from hashell.operations.actions import Action
 from hashell.status.dashboard.board_builder import build_board
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.cluster_changes.preview import planned_action, preview_change
+from tests.operations.sources import source_of
 from tests.server.harness import Site, served_cluster
 from tests.support.patience import wait_until
 
@@ -70,10 +70,6 @@ class Report(NamedTuple):
 
     warnings: str
     errors: list[str]
-
-
-def source_of(site: Site) -> LiveSource:
-    return LiveSource(site.cluster.node_settings("node1"))
 
 
 def load(site: Site, configuration: str) -> None:

@@ -20,15 +20,9 @@ from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.operations.goals import Goal, State
 from hashell.operations.wait import Baseline, wait_for_transition
 from hashell.status.dashboard.board import Board
-from hashell.status.dashboard.snapshot import snapshot_of
+from tests.operations.cibs import NOW, board_of
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import without
-
-NOW = 1_700_000_100.0
-
-
-def board_of(cib: etree._Element) -> Board:
-    return snapshot_of(cib, when=NOW).board
+from tests.status.dashboard.cibs import without
 
 
 def wait(

@@ -1,6 +1,6 @@
 """`python -m tests.promises`: record the interfaces added since the last release, and keep the earlier ones."""
 
-from tests.promises.test_promises import RECORDED, promised
+from tests.promises.records import RECORDED, promised
 from tests.promises.today import TODAY
 
 for name, look in TODAY.items():

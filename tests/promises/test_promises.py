@@ -9,16 +9,10 @@ import pytest
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.release import FEATURE_SET, VERSION
 from hashell.stack.wire.lrmd.messages import PROTOCOL_VERSION
+from tests.promises.records import promised
 from tests.promises.today import TODAY
 
 REPO = Path(__file__).resolve().parents[2]
-
-RECORDED = Path(__file__).parent / "recorded"
-
-
-def promised(name: str) -> set[str]:
-    path = RECORDED / f"{name}.txt"
-    return set(path.read_text(encoding="utf-8").splitlines()) if path.exists() else set()
 
 
 @pytest.mark.parametrize("name", TODAY)

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import hashlib
 from pathlib import Path
 
 import pytest
@@ -10,12 +9,7 @@ from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.ra.registry import AgentRegistry
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.settings import NodeSettings
-
-
-def keep(folder: Path, resource: str, name: str, value: str, sign: str | None = None) -> None:
-    (folder / resource).mkdir(parents=True, exist_ok=True)
-    (folder / resource / name).write_text(value + "\n")
-    (folder / resource / f"{name}.sign").write_text((sign or hashlib.md5(value.encode()).hexdigest()) + "\n")
+from tests.ra.secret_files import keep
 
 
 def test_values_replace_their_placeholder(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from tests.ra.test_contract import Bench, free_port
+from tests.ra.bench import Bench, free_port
 
 SERVERS = [
     pytest.param(kind, marks=[] if found else [pytest.mark.skip(reason=f"{kind} is not installed")])

@@ -9,7 +9,7 @@ from hashell.server.change_history import Authors, observe_change
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.live.event_log import ObservedEvents
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import with_meta
+from tests.status.dashboard.cibs import with_meta
 
 
 def stamp(cib, epoch):

@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 import pytest
 
-from tests.shell.test_live_tools import run
+from tests.shell.embedded_cluster import run
 from tests.support.patience import WaitTimeout, wait_until
 
 AGENT = """#!/bin/sh

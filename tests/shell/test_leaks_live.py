@@ -26,8 +26,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
 from tests.server.harness import Site, served_cluster
 from tests.shell import walk
-from tests.shell.test_manual import _before, name_of
-from tests.shell.test_manual_live import run
+from tests.shell.manual_examples import _before, name_of, run
 from tests.support.hashellcommand import CIB
 from tests.support.passwords import MARK, PLANTED
 

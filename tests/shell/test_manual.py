@@ -14,6 +14,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
 from hashell.shell.programs import PROGRAMS
 from tests.lab.harness.examples import WALK, machine_examples
+from tests.shell.manual_examples import _before, name_of
 from tests.shell.walk import prepare
 from tests.support.hashellcommand import CIB, Hashell
 from tools.pages.man import man_pages
@@ -26,10 +27,6 @@ EXAMPLES = [
     if not command.hidden
 ]
 ON_FILES = [(path, command) for path, command in EXAMPLES if not command.needs]
-
-
-def name_of(path: tuple[str, ...], command: Command) -> str:
-    return "/".join((*path, command.name))
 
 
 def test_every_command_has_an_example_that_uses_it() -> None:
@@ -92,12 +89,3 @@ def test_example_succeeds_on_a_cib_file(
     result = hashell(*path, stdin=command.example + "\n")
     assert result.code == 0, result.err
     assert "error" not in result.err
-
-
-def _before(path: tuple[str, ...], command: Command) -> list[list[str]]:
-    """Return the commands that create the shadow CIB or template that an example needs."""
-    if path == ("cib",) and command.name not in ("new", "import", "list"):
-        return [["cib", "new", "trial"]]
-    if path[-1:] == ("template",) and command.name not in ("new", "list"):
-        return [["configure", "template", "new", "kept", "virtual-ip", "params", "id=kept-ip", "ip=192.0.2.8"]]
-    return []

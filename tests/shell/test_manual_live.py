@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import io
 import os
 import time
 from collections.abc import Iterator
@@ -12,11 +10,10 @@ from unittest.mock import patch
 
 import pytest
 
-from hashell.cli import main
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
+from tests.shell.manual_examples import run
 from tests.shell.walk import SETUP
-from tests.support.hashellcommand import Result
 from tests.support.passwords import MARK
 
 EXAMPLES = {
@@ -85,13 +82,6 @@ node/clearstate
 cluster/stop
 cluster/destroy
 """.splitlines()
-
-
-def run(*words: str, stdin: str = "") -> Result:
-    out, err = io.StringIO(), io.StringIO()
-    with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err), patch("sys.stdin", io.StringIO(stdin)):
-        code = main(list(words))
-    return Result(code, out.getvalue(), err.getvalue())
 
 
 @pytest.fixture

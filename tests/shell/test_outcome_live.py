@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.shell.test_live_tools import cluster, run  # noqa: F401
+from tests.shell.embedded_cluster import cluster, run  # noqa: F401
 from tests.support.patience import wait_until
 
 #: p runs on node2 only as long as that node has its attribute.

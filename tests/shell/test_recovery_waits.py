@@ -16,7 +16,7 @@ from hashell.shell.commands.cluster.crash_testing import _check_recovery
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 from tests.stack.pengine.cibs import NOW
-from tests.status.test_pending_nodes import build_cib
+from tests.status.pending_node import build_cib
 
 REASON = "n3 is pending: it is a member, but its controller has not joined"
 

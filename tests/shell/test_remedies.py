@@ -20,7 +20,7 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.membership.lease_view import LeaseView
-from tests.model.fencing_lease_policy.test_coverage import cib, history
+from tests.model.fencing_lease_policy.cibs import cib, history
 from tests.status.clusters import cluster
 from tests.support.hashellcommand import Hashell
 

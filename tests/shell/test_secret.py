@@ -17,7 +17,7 @@ from hashell.client.host import Host
 from hashell.client.live_cluster import LiveCluster
 from hashell.ra.secrets import SecretMissing, encode_secret, resolve
 from hashell.shell.interactive import PrivateHistory, history_file
-from tests.shell.test_live_tools import run
+from tests.shell.embedded_cluster import run
 from tests.support.patience import wait_until
 
 NODES = ("node1", "node2", "node3", "remotes/remote1")

@@ -14,9 +14,9 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster import quorum
-from tests.operations.test_wait import board_of
+from tests.operations.cibs import board_of
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import without
+from tests.status.dashboard.cibs import without
 
 DEVICE = '<primitive id="power" class="stonith" type="fence_redfish"/>'
 

@@ -23,7 +23,7 @@ from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster import lifecycle
 from hashell.shell.output import Output
 from hashell.shell.session import Options, Session
-from tests.operations.test_risks import build_cib
+from tests.operations.cibs import build_cib
 from tests.stack.pengine import cibs
 
 SOURCE = LiveSource(NodeSettings())

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from tests.simulation.cluster_scenario import ClusterScenario
+from tests.simulation.fencing_stage import Stage
 from tests.simulation.reduction import find_failure
 from tests.simulation.scenario_files import read_script
-from tests.simulation.test_late_answers import Stage
 
 
 def stage_with_slow_device() -> Stage:

@@ -11,19 +11,10 @@ from hashell.stack.crmd.wait_reasons import list_waits
 from hashell.status.dashboard.dc_waits import wait_notices
 from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import WITH_VOTER, ClusterScenario
+from tests.simulation.dropout_cases import LENGTHS, NOTIFIED, THREE
 from tests.simulation.dropouts import Dropouts
 from tests.simulation.sites import COLD, DATABASE, WARM, Site, pairs
 from tests.simulation.watchdogs import WatchdogScenario
-
-LENGTHS = (0.5, 1.0, 2.0, 4.0)
-THREE = Layout(3)
-#: The demotion and stop of this clone are preceded by notifications.
-NOTIFIED = replace(
-    DATABASE,
-    resources=DATABASE.resources.replace(
-        '"database-meta">', '"database-meta"><nvpair id="notify" name="notify" value="true"/>'
-    ),
-)
 
 
 def start(site: Site = COLD, layout: Layout = THREE, token_ms: int = 300, **options: str) -> Dropouts:

@@ -11,7 +11,7 @@ from hashell.stack.crmd.scheduler_client import duplicates
 from tests.simulation.judge import Violation
 from tests.simulation.session import Session
 from tests.simulation.sites import COLD, GUEST, add_guest
-from tests.simulation.test_stalls import start
+from tests.simulation.stall_cases import start
 from tests.status.remedies.incident import Incident
 
 

@@ -6,10 +6,10 @@ import pytest
 
 from hashell.model.events import EventId
 from tests.simulation.cluster_scenario import WITH_VOTER
+from tests.simulation.dropout_cases import THREE
 from tests.simulation.sites import COLD, pairs
+from tests.simulation.stall_cases import ROLES, choose, list_stateful_actions, start
 from tests.simulation.stalls import Stalls
-from tests.simulation.test_dropouts import THREE
-from tests.simulation.test_stalls import ROLES, choose, list_stateful_actions, start
 from tests.simulation.watchdogs import WatchdogScenario
 
 

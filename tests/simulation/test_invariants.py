@@ -14,7 +14,7 @@ from tests.simulation.forks import Fork
 from tests.simulation.invariants import ControllerInvariants
 from tests.simulation.judge import Violation
 from tests.simulation.sites import REPLICATED
-from tests.simulation.test_switchovers import Stage
+from tests.simulation.switchover_stage import Stage
 
 
 @pytest.fixture(scope="module")

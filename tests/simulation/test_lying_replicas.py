@@ -8,8 +8,8 @@ from hashell.model.workloads import PROFILES
 from hashell.stack.crmd.transition.replica_keeper import ReplicaKeeper
 from hashell.stack.pengine.graph.replica_plans import _Replicas
 from tests.simulation.cluster import Violation
+from tests.simulation.database_run import Run
 from tests.simulation.sites import REPLICATED
-from tests.simulation.test_replica_lists import Run
 
 FAULTS = ["broken_replication", "paused_replica"]
 SWITCHOVERS = ["operation standby subject=n1", "operation move subject=database node=n2", "fault orderly_stop node=n1"]

@@ -13,9 +13,9 @@ from hashell.model.result_codes import OcfCode
 from hashell.model.wait_reasons import WaitReason
 from hashell.stack.crmd.transition.unreported_operations import UnreportedOperations
 from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, PAIR, WITH_REMOTE, WITH_VOTER, ClusterScenario
+from tests.simulation.dropout_cases import THREE
 from tests.simulation.sites import COLD, GUEST, JOB, REMOTE, add_guest
-from tests.simulation.test_dropouts import THREE
-from tests.simulation.test_stalls import DEPENDENT, ROLES, choose, list_stateful_actions, start
+from tests.simulation.stall_cases import DEPENDENT, ROLES, choose, list_stateful_actions, start
 
 NEVER_PROBED = (
     '<rsc_location id="blind" rsc="{}" resource-discovery="never"><rule id="all" score="0">'

@@ -10,9 +10,9 @@ import pytest
 from hashell.stack.crmd.node_state import NodeStates
 from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import PAIR, WITH_VOTER
+from tests.simulation.dropout_cases import THREE
 from tests.simulation.sites import COLD, pairs
-from tests.simulation.test_dropouts import THREE
-from tests.simulation.test_stalls import choose, start
+from tests.simulation.stall_cases import choose, start
 from tests.simulation.waivers import Check
 
 

@@ -12,9 +12,9 @@ import pytest
 from hashell.model.wait_reasons import WaitReason
 from hashell.stack.lrmd.state_machine import Executor
 from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, PAIR, WITH_REMOTE, ClusterScenario
+from tests.simulation.dropout_cases import NOTIFIED, THREE
 from tests.simulation.sites import COLD, GUEST, JOB, REPLICATED, add_guest, pairs
-from tests.simulation.test_dropouts import NOTIFIED, THREE
-from tests.simulation.test_stalls import ROLES, choose, start
+from tests.simulation.stall_cases import ROLES, choose, start
 
 SLOW = 90.0
 #: Seconds for the detection of a loss, the fencing hold, the fencing and the starts.

@@ -10,36 +10,16 @@ from hashell.model.events import EventId
 from hashell.model.wait_reasons import Expiry, WaitReason
 from hashell.stack.wire.attrd import messages as attrd_messages
 from tests.simulation.cluster import Layout
-from tests.simulation.cluster_scenario import PAIR, WITH_REMOTE, WITH_VOTER, ClusterScenario
+from tests.simulation.cluster_scenario import PAIR, WITH_REMOTE, WITH_VOTER
+from tests.simulation.dropout_cases import LENGTHS, NOTIFIED, THREE
 from tests.simulation.sites import COLD, DATABASE, pairs
+from tests.simulation.stall_cases import DEPENDENT, ROLES, choose, list_stateful_actions, start
 from tests.simulation.stalls import FAULTS, Stalls
-from tests.simulation.test_dropouts import LENGTHS, NOTIFIED, THREE
 from tests.simulation.watchdogs import WatchdogScenario
 
 TOLERANCE = 6.0
-ROLES = ("dc", "other")
-#: `a` runs on another node than `b`, the primary's address, but must restart with it.
-DEPENDENT = replace(
-    NOTIFIED,
-    constraints=NOTIFIED.constraints + '<rsc_order id="client" first="b" then="a"/>'
-    '<rsc_colocation id="apart" rsc="a" with-rsc="b" score="-INFINITY"/>',
-)
 #: `a` has nothing to do with `b`, and runs on another node.
 APART = replace(COLD, constraints='<rsc_colocation id="apart" rsc="a" with-rsc="b" score="-INFINITY"/>')
-
-
-def start(site=DATABASE, layout=THREE, token_ms=300, seed=0, **options):
-    stalls = Stalls(ClusterScenario(seed, site=site, layout=layout), token_ms)
-    if options:
-        text = f'<cluster_property_set id="options">{pairs("options", **options)}</cluster_property_set>'
-        stalls.cluster.configure(1, "crm_config", f"<crm_config>{text}</crm_config>")
-        stalls.scenario.recover()
-    return stalls
-
-
-def choose(stalls, role):
-    dc = stalls.find_dc()
-    return next(node for node in stalls.cluster.nodes.values() if (node is dc) == (role == "dc"))
 
 
 def move_free_address_to_primary(stalls):
@@ -52,10 +32,6 @@ def move_free_address_to_primary(stalls):
         stalls.net.run(3.0)
     assert "vip" in home.machine.active
     return home
-
-
-def list_stateful_actions(stalls):
-    return [action for action in stalls.actions if action.split()[1] not in ("vip", "web")]
 
 
 @pytest.mark.parametrize("fault", FAULTS)

@@ -9,7 +9,7 @@ from hashell.model.result_codes import OcfCode
 from hashell.stack.crmd.transition.throttle import Mode
 from tests.simulation.cluster_scenario import PAIR
 from tests.simulation.sites import Site, _meta, _primitive
-from tests.simulation.test_stalls import start
+from tests.simulation.stall_cases import start
 
 #: The transitions within which the recovery must be complete, for each resource that keeps failing.
 BOUND = 12

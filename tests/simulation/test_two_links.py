@@ -7,7 +7,7 @@ import pytest
 from hashell.stack.membership.transport.knet.link import Link
 from tests.simulation.knetring import KnetLinks
 from tests.simulation.network import converged
-from tests.simulation.test_ring_dropouts import TOKEN_MS, UdpuCluster
+from tests.simulation.udpu_cluster import TOKEN_MS, UdpuCluster
 
 #: Seconds of the lease that must remain at all times, for the scheduling delays of real hosts.
 RESERVE = 0.1

@@ -7,8 +7,8 @@ from lxml import etree
 
 from hashell.model.cib.document import copy_tree
 from hashell.model.replica_list import read_former_list, read_primaries
+from tests.simulation.database_run import Run
 from tests.simulation.sites import REPLICATED
-from tests.simulation.test_replica_lists import Run
 
 LAYOUTS = ["nodes=2", "nodes=2 voters=1", "nodes=3"]
 _PREFERENCE = '<rsc_location id="prefer" rsc="database" role="Promoted" node="n2" score="INFINITY"/>'

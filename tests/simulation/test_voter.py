@@ -9,8 +9,8 @@ from lxml import etree
 
 from hashell.model.cib.version import CibVersion
 from hashell.stack.membership.witness import Witness
+from tests.simulation.database_run import Run
 from tests.simulation.disk import FULL
-from tests.simulation.test_replica_lists import Run
 
 VOTER = 3
 _EDIT = (

@@ -8,15 +8,10 @@ import pytest
 
 from hashell.settings import NodeSettings
 from hashell.stack.cloud import AWS, AZURE, GOOGLE, Cloud, detect_local_cloud
+from tests.stack.dmi import NITRO, write_dmi
 
 HYPER_V = {"sys_vendor": "Microsoft Corporation", "product_name": "Virtual Machine"}
 XEN = {"sys_vendor": "Xen", "product_name": "HVM domU", "bios_vendor": "Xen"}
-NITRO = {"sys_vendor": "Amazon EC2", "product_name": "m5.large"}
-
-
-def write_dmi(directory: Path, fields: dict[str, str]) -> None:
-    for name, value in fields.items():
-        (directory / name).write_text(f"{value}\n")
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.crmd.client import CrmdClient
 from hashell.stack.wire.peers.cpg_connection import ClusterLink
-from tests.stack.attrd.test_daemon import NODE, Stack
+from tests.stack.attrd.daemons import NODE, Stack
 from tests.support.patience import DEADLINE
 
 OPTIONS = (

@@ -17,7 +17,7 @@ from hashell.status.membership.lease_view import LeaseView
 from hashell.status.why import build_explanation, explain
 from hashell.status.why.explanation import Answer
 from hashell.status.why.failover import HostFindings
-from tests.model.fencing_lease_policy.test_coverage import DB, DISK, HERE, SITE, cib, history
+from tests.model.fencing_lease_policy.cibs import DB, DISK, HERE, SITE, cib, history
 
 ALL = f"{SITE}{DISK}\n{DB}\ngroup data disk db\nprimitive ipmi1 stonith:fence_ipmilan"
 LEASE = LeaseView("held", seconds=0.26)

@@ -12,19 +12,11 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.time_formats import format_clock
 from hashell.status.why.resources import explain_resource
 from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, state
-from tests.status.why.situations import FENCE, colocation
+from tests.status.pending_node import build_cib
+from tests.status.why.situations import colocation
 
 DB = clone("db", primitive("pg"), promotable="true", clone_max="2")
 UNPROBED = '<rsc_location id="l" rsc="web" node="n3" score="-INFINITY" resource-discovery="never"/>'
-
-
-def build_cib(
-    resources: str = "", constraints: str = "", *, timeout: str = "0", since: object = NOW - 100, crmd: str = "0"
-) -> etree._Element:
-    pending = f'<node_state id="3" uname="n3" in_ccm="{since}" crmd="{crmd}" join="down" expected="down"/>'
-    states = state(1, attrs={"master-pg": "10"}) + state(2) + pending
-    config = options(stonith_enabled="true", node_pending_timeout=timeout)
-    return etree.XML(cib(resources + FENCE, constraints, nodes=3, states=states, config=config))
 
 
 def explain(root: etree._Element, name: str) -> str:

@@ -11,7 +11,7 @@ from hashell.model.text.typed_json import to_json
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.wire.attrd.client import AttrdClient
-from tests.operations.test_forced_promotion_live import load_database, run  # noqa: F401
+from tests.operations.database import load_database, run  # noqa: F401
 from tests.status.replicated import CONNECTING, PAUSED, WELL
 from tests.support.patience import wait_until
 

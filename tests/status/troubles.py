@@ -19,13 +19,13 @@ from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.membership.absent_nodes import Absence, Membership
 from hashell.status.membership.lease_view import LeaseView
 from hashell.status.membership.node_lists import NodeLists
-from tests.model.test_start_alone import HOLDER, build_cib
+from tests.model.two_nodes import HOLDER, build_cib
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state, table, under_way
 from tests.status import incidents
 from tests.status.clusters import cluster, ring_with_voter
-from tests.status.dashboard.test_config_warnings import site
+from tests.status.crashes import crashed
+from tests.status.dashboard.cibs import site
 from tests.status.replicated import BLOCKED, DISCONNECTED, PAUSED, UNKNOWN, WELL, database, reports
-from tests.status.test_failure_rate import crashed
 from tests.status.why.situations import location, standby_node
 
 NOW = int(time.time())

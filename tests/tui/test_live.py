@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
 import os
 import signal
-from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -15,35 +12,15 @@ from hashell.client.factory import open_cluster
 from hashell.client.sources import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.operations.actions import Action
-from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.embedded.plan import own_agents
-from hashell.stack.supervisor.process_cleanup import marked_processes
 from hashell.status.dashboard.board_builder import read_board
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.data_sources.clusters import target_for_source
+from tests.tui.embedded_cluster import cib_manager, running
 from tests.tui.stage import header, press, rows, until
 
 pytestmark = pytest.mark.timeout(600)
-
-
-@contextlib.asynccontextmanager
-async def running(folder: Path, nodes: int = 1) -> AsyncIterator[EmbeddedCluster]:
-    cluster = EmbeddedCluster(folder, nodes)
-    await cluster.start()
-    try:
-        yield cluster
-    finally:
-        await asyncio.gather(*(cluster.kill_node(name) for name in cluster.names))
-
-
-def cib_manager(cluster: EmbeddedCluster) -> int:
-    """The process of the node's CIB manager."""
-    for pid in marked_processes(cluster.node_settings("node1").env["HASHELL_NODE"]):
-        with contextlib.suppress(OSError):
-            if Path(f"/proc/{pid}/comm").read_text().strip() == "hashelld-cib":
-                return pid
-    raise AssertionError("there is no CIB manager")
 
 
 async def test_a_live_cluster(tmp_path: Path) -> None:

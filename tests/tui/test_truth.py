@@ -18,9 +18,8 @@ from hashell.tui.panes.header import problems_text
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import dead, without
-from tests.status.dashboard.test_pending_starts import NOW as JUST_NOW
-from tests.status.dashboard.test_pending_starts import committed
+from tests.status.dashboard.cibs import NOW as JUST_NOW
+from tests.status.dashboard.cibs import committed, dead, without
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, header, press, text_of, until
 

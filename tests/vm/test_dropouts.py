@@ -8,18 +8,16 @@ from contextlib import closing
 
 import pytest
 
-from tests.support.patience import DEADLINE, wait_until
+from tests.support.patience import wait_until
 from tests.vm.cluster import GUESTS, Cluster
+from tests.vm.failover import WRITES_PER_OWNER, fail_over, wait_for_writer
 from tests.vm.methods import DISKLESS_SBD, OWN_WATCHDOG, WATCHDOG_TIMEOUT
-from tests.vm.test_fencing import WRITES_PER_OWNER, fail_over, wait_for_writer
+from tests.vm.timing import TOKEN_MS, WAIT_UNTIL_IDLE
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store
 from tests.writecheck.verdict import find_violations, summarize
 
-#: The nodes lose quorum after 2.2 s, well within the dropout.
-TOKEN_MS = 1000
 DROPOUT_SECONDS = 4.0
-WAIT_UNTIL_IDLE = f"hashell cluster wait_for_startup {DEADLINE:.0f}"
 
 
 def count_in_logs(cluster: Cluster, text: str) -> list[int]:

@@ -14,9 +14,9 @@ from hashell.model.wait_reasons import HoldEnd
 from tests.lab.harness.stalls import BUDGET_MARGIN, TOLERANCE
 from tests.support.patience import wait_until
 from tests.vm.cluster import GUESTS, Cluster
+from tests.vm.failover import WRITES_PER_OWNER, wait_for_writer
 from tests.vm.methods import OWN_WATCHDOG, POWER_SWITCH
-from tests.vm.test_dropouts import TOKEN_MS, WAIT_UNTIL_IDLE
-from tests.vm.test_fencing import WRITES_PER_OWNER, wait_for_writer
+from tests.vm.timing import TOKEN_MS, WAIT_UNTIL_IDLE
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store
 from tests.writecheck.history import Failover

@@ -14,7 +14,7 @@ from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.workloads import libvirt
-from tests.health.test_host_checks import HOST, build_primitive
+from tests.health.primitives import HOST, build_primitive
 
 VIRSH = """case "$*" in
 *--all) printf 'up \\ndown \\n';;

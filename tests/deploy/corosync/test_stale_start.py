@@ -21,8 +21,8 @@ from hashell.shell.commands.cluster.session_cluster import SessionCluster
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
+from tests.deploy.host_files import Disk
 from tests.deploy.hosts import reason_of
-from tests.deploy.test_interrupts import Disk
 from tests.support.patience import wait_until
 
 

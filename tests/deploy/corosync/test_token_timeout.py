@@ -22,8 +22,8 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.timing import TOLERANT_TOKEN_MS, default_consensus
 from hashell.stack.membership.effective_config import compute_totem_values
-from tests.deploy.test_cluster_init import Machine
-from tests.stack.test_cloud import NITRO, write_dmi
+from tests.deploy.host_setup.fake_host import Machine
+from tests.stack.dmi import NITRO, write_dmi
 
 
 def create_conf(nodes: int, token_ms: int = TOLERANT_TOKEN_MS) -> CorosyncEditor:

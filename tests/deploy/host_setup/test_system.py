@@ -4,33 +4,14 @@ from __future__ import annotations
 
 import io
 import re
-import subprocess
 import tarfile
-from pathlib import Path
-from typing import ClassVar
 
 import pytest
 
-from hashell.client.host import Host
 from hashell.deploy.host_setup.system import enable_running, prepare, unit_text
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
-
-
-class Machine(Host):
-    """A fake remote host that answers each command by its prefix."""
-
-    answers: ClassVar[dict[str, tuple[int, bytes]]] = {}
-    written: ClassVar[dict[str, bytes]] = {}
-
-    def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
-        if "tar -C" in command:
-            self.written[command] = data or b""
-        code, said = next((a for begin, a in self.answers.items() if command.startswith(begin)), (0, b""))
-        return subprocess.CompletedProcess(command, code, said, b"groupadd: not found\n" if code else b"")
-
-    def write(self, path: Path, data: bytes, mode: int = 0o644) -> None:
-        self.written[str(path)] = data
+from tests.deploy.host_setup.fake_host import Machine
 
 
 def prepared(**answers: tuple[int, bytes]) -> tuple[list[str], dict[str, bytes]]:

@@ -17,7 +17,7 @@ from hashell.deploy.rolling_upgrade.stack_control import HASHELL, PACEMAKER, Ser
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Severity
 from hashell.model.options.cluster import PROPERTIES
-from tests.deploy.rolling_upgrade.test_preflight import CONF, WELL, cib
+from tests.deploy.rolling_upgrade.healthy_cluster import CONF, WELL, cib
 
 SOURCE = Path(hashell.__file__).parent
 DROP_IN = "/etc/systemd/system/pacemaker.service.d/site.conf"

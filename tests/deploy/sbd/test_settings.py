@@ -6,19 +6,7 @@ import pytest
 
 from hashell.deploy.sbd.settings import Timeouts, parse_devices, read_dump, start_delay, stonith_timeout
 from hashell.model.diagnostics import HashellError
-
-DUMP = """\
-==Dumping header on disk /dev/sbd-disk
-Header version     : 2.1
-UUID               : d70d03b4-6bab-4cc7-a26e-eb668367b4b3
-Number of slots    : 255
-Sector size        : 512
-Timeout (watchdog) : 5
-Timeout (allocate) : 2
-Timeout (loop)     : 1
-Timeout (msgwait)  : 10
-==Header on disk /dev/sbd-disk is dumped
-"""
+from tests.deploy.sbd.disk_header import DUMP
 
 
 def test_sbd_dump_output_is_parsed() -> None:

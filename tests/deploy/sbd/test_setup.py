@@ -20,7 +20,7 @@ from hashell.model.hazards import Hazard
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.sbd import confirm_overwrite
 from hashell.shell.session import Options, Session
-from tests.deploy.sbd.test_settings import DUMP
+from tests.deploy.sbd.disk_header import DUMP
 
 EMPTY = "number 8:10\nsize 8388608\nitself /dev/sdb \n"
 HEADER = DUMP.replace("(watchdog) : 5", "(watchdog) : 20").replace("(msgwait)  : 10", "(msgwait)  : 40")

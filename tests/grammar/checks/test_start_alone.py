@@ -6,7 +6,7 @@ import pytest
 
 from hashell.grammar.checks.objects import check_start_alone
 from hashell.grammar.editable_cib import Cib
-from tests.model.test_start_alone import DRBD, build_cib
+from tests.model.two_nodes import DRBD, build_cib
 
 
 @pytest.mark.parametrize(

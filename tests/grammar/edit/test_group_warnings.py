@@ -4,7 +4,7 @@ import pytest
 
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.objects import delete, modgroup
-from tests.grammar.test_configuration import config, load
+from tests.grammar.working_copies import config, load
 
 PRIMITIVES = "".join(f"primitive p{number} Dummy\n" for number in (1, 2, 3))
 GROUP = PRIMITIVES + "group g p1 p2\n"

@@ -4,7 +4,7 @@ import pytest
 
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.formatter import format_text
-from tests.grammar.test_configuration import config, reloaded
+from tests.grammar.working_copies import config, reloaded
 
 
 @pytest.mark.parametrize(

@@ -7,19 +7,12 @@ from dataclasses import replace
 
 import pytest
 
+from tests.lab.databases.fault_sequence import SEQUENCE
 from tests.lab.databases.recipes import RECIPES
 from tests.lab.databases.scenario import Scenario
 from tests.lab.harness.website import run
 
 ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "1"))
-SEQUENCE = (
-    Scenario.switch_over,
-    Scenario.cut_power,
-    Scenario.recover_node,
-    Scenario.partition,
-    Scenario.recover_node,
-    Scenario.restart,
-)
 
 pytestmark = pytest.mark.usefixtures("lab")
 

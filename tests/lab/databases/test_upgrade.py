@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from hashell.model.release import OLDEST_PEER
-from tests.compat.test_release import RELEASES
+from tests.compat.releases import RELEASES
 from tests.lab.databases.recipes import RECIPES
 from tests.lab.databases.scenario import Scenario
 from tests.lab.harness.packaged import NEXT, apt, offer, offer_revision

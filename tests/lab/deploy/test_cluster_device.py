@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import CONF, online, shell, votes
+from tests.lab.deploy.commands import CONF, online, secured, shell, votes
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.ring import NET
@@ -20,11 +20,6 @@ def hosts(lab: None) -> list[Host]:
     made[2].run("sh", "-c", command, check=True)
     wait_for("the quorum server", lambda: made[2].run("corosync-qnetd-tool", "-s").returncode == 0, 30)
     return made
-
-
-def secured(server: Host) -> int:
-    """Return how many nodes have presented a certificate signed by the server."""
-    return server.run("corosync-qnetd-tool", "-l", "-v").stdout.count("Yes (client certificate verified)")
 
 
 def heuristics(server: Host) -> str:

@@ -6,16 +6,14 @@ real hosts, exactly as printed.
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
+from tests.lab.deploy.commands import CONF, online, runs, shell, votes
 from tests.lab.harness import admin
 from tests.lab.harness.examples import WALK, ExampleRunner
 from tests.lab.harness.peerlab import Host, wait_for
 
 pytestmark = pytest.mark.timeout(900)
-CONF = "/etc/corosync/corosync.conf"
 
 
 @pytest.fixture(scope="module")
@@ -27,31 +25,6 @@ def typist(lab: None) -> ExampleRunner:
 def hosts(typist: ExampleRunner) -> list[Host]:
     """Return hosts 1 to 4, indexed by their numbers."""
     return [Host(0), *typist.hosts.values()]
-
-
-def shell(host: Host, *words: str, code: int = 0) -> str:
-    """Run a hashell command, assert its exit code, and return its output."""
-    result = host.run("hashell", *words, timeout=400)
-    assert "internal error" not in result.stderr and "Traceback" not in result.stderr, result.stderr
-    assert result.returncode == code, f"{host.name}: {words}: {result.returncode}\n{result.stdout}{result.stderr}"
-    return result.stdout + result.stderr
-
-
-def online(host: Host, *names: str) -> None:
-    wait_for(
-        f"{' '.join(names)} online on {host.name}",
-        lambda: f"Online: [ {' '.join(names)} ]" in host.run("crm_mon", "-1").stdout,
-        180,
-    )
-
-
-def votes(host: Host) -> dict[str, str]:
-    text = host.run("corosync-quorumtool", "-s").stdout
-    return dict(re.findall(r"^([A-Z][\w ]*\w): +(.*?) *$", text, re.MULTILINE))
-
-
-def runs(host: Host) -> bool:
-    return host.run("hashell", "cluster", "status").returncode == 0
 
 
 # -- making it ---------------------------------------------------------------------------------------------------

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import CONF, online, runs, shell
+from tests.lab.deploy.commands import CONF, online, runs, shell
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import Host
 from tests.lab.harness.ring import NET

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import CONF, online, runs, shell
+from tests.lab.deploy.commands import CONF, online, runs, shell
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import Host
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import online, runs, shell
+from tests.lab.deploy.commands import online, runs, shell
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.peerlab import Host
 from tests.support.terminal import Terminal

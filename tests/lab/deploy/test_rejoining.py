@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import online, shell
+from tests.lab.deploy.commands import online, shell
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.peerlab import Host, wait_for
 

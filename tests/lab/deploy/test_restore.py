@@ -6,9 +6,8 @@ import re
 
 import pytest
 
-from tests.lab.deploy.test_cluster_device import secured
-from tests.lab.deploy.test_cluster_join import CONF, online, shell, votes
-from tests.lab.deploy.test_unit_proxies import run
+from tests.lab.deploy.commands import CONF, online, secured, shell, votes
+from tests.lab.deploy.units import run
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import NET, wait_for
 

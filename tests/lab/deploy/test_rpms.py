@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.deploy.test_unit_proxies import STATE_FILE, is_serving, read_pid, run, stop_and_start, wait_running
+from tests.lab.deploy.units import STATE_FILE, is_serving, read_pid, run, stop_and_start, wait_running
 from tests.lab.harness import admin, extras
 from tests.lab.harness.packaged import build_rpms
 from tests.lab.harness.peerlab import Host

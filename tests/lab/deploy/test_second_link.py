@@ -8,7 +8,7 @@ import shlex
 import pytest
 
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from tests.lab.deploy.test_cluster_join import CONF, online, shell
+from tests.lab.deploy.commands import CONF, online, shell
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.ring import NET, SECOND_NET, connect_second_network

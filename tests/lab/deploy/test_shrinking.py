@@ -11,7 +11,7 @@ import pytest
 
 from hashell.client.ssh import mark_output
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from tests.lab.deploy.test_cluster_join import CONF, online, runs, shell
+from tests.lab.deploy.commands import CONF, online, runs, shell
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.fencing import add_controller_addresses
 from tests.lab.harness.peerlab import NET, REPO, Host, wait_for

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from hashell.stack.corosyncconf.timing import DROPOUT_SECONDS
-from tests.lab.deploy.test_cluster_join import online, shell
+from tests.lab.deploy.commands import online, shell
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.peerlab import HARNESS, Host, wait_for
 

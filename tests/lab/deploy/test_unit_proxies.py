@@ -3,14 +3,13 @@
 import pytest
 
 from hashell.deploy.host_setup.system import RELEASE_UNITS
-from tests.lab.deploy.test_cluster_join import shell
+from tests.lab.deploy.commands import shell
+from tests.lab.deploy.units import STATE_FILE, UNITS, read_pid, run, stop_and_start, wait_running
 from tests.lab.harness import admin
 from tests.lab.harness.peerlab import wait_for
-from tests.lab.membership.test_tickets import apt
+from tests.lab.membership.site_hosts import apt
 
 pytestmark = pytest.mark.timeout(600)
-STATE_FILE = "/run/database.state"
-UNITS = ("hashelld", "pacemaker", "corosync")
 
 
 @pytest.fixture(scope="module")
@@ -22,35 +21,6 @@ def node(lab):
     shell(host, "configure", "primitive", "database", "ocf:heartbeat:Dummy", f"state={STATE_FILE}")
     wait_running(host)
     return host
-
-
-def run(host, command):
-    return host.run("sh", "-c", command, timeout=120, check=True).stdout.strip()
-
-
-def read_states(host):
-    return set(host.run("systemctl", "is-active", *UNITS).stdout.split())
-
-
-def read_pid(host):
-    return run(host, "systemctl show -p MainPID --value hashelld")
-
-
-def is_serving(host):
-    return host.run("test", "-e", STATE_FILE).returncode == 0
-
-
-def wait_running(host):
-    wait_for("active units and a running resource", lambda: read_states(host) == {"active"} and is_serving(host), 60)
-    assert not host.run("pgrep", "-x", "pacemakerd|corosync").stdout
-
-
-def stop_and_start(host, stop, start):
-    run(host, stop)
-    assert read_pid(host) == "0" and not is_serving(host)
-    wait_for("inactive units", lambda: read_states(host) == {"inactive"}, 10)
-    run(host, start)
-    wait_running(host)
 
 
 @pytest.mark.parametrize(

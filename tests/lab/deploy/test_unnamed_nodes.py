@@ -10,7 +10,7 @@ import re
 
 import pytest
 
-from tests.lab.fencing.test_absent_nodes import FENCE, RESOURCES, Cluster
+from tests.lab.fencing.absent_nodes import FENCE, RESOURCES, Cluster
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOME, Host, wait_for
 

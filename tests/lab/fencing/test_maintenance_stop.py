@@ -8,8 +8,8 @@ import pytest
 
 from hashell.stack.stonithd.self_fencing import parse_timeouts
 from tests.lab.fencing.guarded import OURS, Guarded
-from tests.lab.fencing.test_sbd import end_maintenance_without, list_holders
-from tests.lab.fencing.test_watchdog import RESET_SECONDS, cluster, configure, holder, mixed, online, process, start
+from tests.lab.fencing.sbd_hosts import end_maintenance_without, list_holders
+from tests.lab.fencing.watchdog_cluster import RESET_SECONDS, cluster, configure, holder, mixed, online, process, start
 from tests.lab.harness import extras, peerlab
 from tests.lab.harness.fencing import is_on
 from tests.lab.harness.peerlab import Host, wait_for

@@ -6,14 +6,14 @@ Three hosts with systemd, ssh, shared disks, and watchdogs that power them off. 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import pytest
 
-from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import iter_unique_levels
-from tests.lab.deploy.test_cluster_join import online, runs, shell
+from tests.lab.deploy.commands import online, runs, shell
+from tests.lab.fencing.sbd_hosts import active, end_maintenance_without, list_holders
 from tests.lab.harness import admin, extras, shareddisk
 from tests.lab.harness.peerlab import Host, peerlab, wait_for
 
@@ -29,28 +29,8 @@ def hosts(lab: None) -> Iterator[list[Host]]:
         yield [Host(0), *booted]
 
 
-def active(host: Host) -> bool:
-    return host.run("systemctl", "is-active", "sbd").stdout.strip() == "active"
-
-
 def dumped(host: Host, disk: str) -> str:
     return host.run("sbd", "-d", disk, "dump").stdout
-
-
-def list_holders(hosts: Sequence[Host], resource: str) -> list[str]:
-    """Return the hosts that have the state file of a Dummy resource, whatever the cluster reports."""
-    return [host.name for host in hosts if host.run("find", "/run", "-name", f"Dummy-{resource}.state").stdout.strip()]
-
-
-def end_maintenance_without(stopped: Host, host: Host) -> None:
-    """End the maintenance through `host`, and wait until `status` reports that the stopped node is not fenced."""
-
-    def read_refusal() -> str:
-        status = " ".join(host.run("hashell", "status").stdout.split())
-        return status if LEFT_RUNNING in status else ""
-
-    host.run("crm_attribute", "--name", "maintenance-mode", "--update", "false", check=True)
-    assert f"`hashell cluster start {stopped.name}`" in wait_for("the refusal", read_refusal, 120, 1)
 
 
 def examples() -> dict[str, str]:

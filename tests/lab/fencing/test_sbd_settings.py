@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.lab.fencing.test_watchdog import SBD
+from tests.lab.fencing.watchdog_cluster import SBD
 from tests.lab.harness import extras, peerlab, shareddisk
 from tests.lab.harness.peerlab import Host, wait_for
 

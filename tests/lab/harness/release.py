@@ -7,7 +7,7 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
-from tests.compat.test_release import RELEASES
+from tests.compat.releases import RELEASES
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import Host
 

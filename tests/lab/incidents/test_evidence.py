@@ -12,7 +12,7 @@ import pytest
 
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.website import run
-from tests.lab.incidents.test_incidents import NODE1, NODE2, ask, expect
+from tests.lab.incidents.queries import NODE1, NODE2, ask, expect
 
 SCREEN = 24
 WORKER = """import os, time

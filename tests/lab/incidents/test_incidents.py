@@ -6,17 +6,16 @@ node1 must name each cause, health must fail, and it must pass again after the r
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import pytest
 
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.fencing import is_on
-from tests.lab.harness.peerlab import Host, LabError, wait_for
 from tests.lab.harness.website import EXAMPLES, Website, controllers, run
 from tests.lab.incidents.catalogue import DISK, INCIDENTS, KEY, Incident
+from tests.lab.incidents.queries import NODE1, NODE2, ask, expect
 
-NODE1, NODE2 = Host(1), Host(2)
 FIRST_LINES = 4
 CONFIGURATION = f"""
 primitive web-ip IPaddr2 params ip=192.0.2.100 cidr_netmask=24 op monitor interval=30s
@@ -60,26 +59,6 @@ def site(lab: None) -> Iterator[Website]:
     finally:
         for switch in switches:
             switch.close()
-
-
-def ask(*words: str) -> str:
-    return NODE1.run("sh", "-c", 'hashell "$@" 2>&1; echo "exit $?"', "sh", *words, timeout=200).stdout
-
-
-def expect(pattern: str, read: Callable[[], str], seconds: float = 45) -> str:
-    """Return the first output of `read` that matches; fail with the last one otherwise."""
-    outputs: list[str] = []
-
-    def matches() -> bool:
-        outputs.append(read())
-        return bool(re.search(pattern, outputs[-1]))
-
-    try:
-        wait_for(pattern, matches, seconds, 1)
-    except LabError:
-        pytest.fail(f"no match for {pattern!r} in:\n{outputs[-1]}", pytrace=False)
-    print(outputs[-1])
-    return outputs[-1]
 
 
 def read_diagnosis(cause: str, subject: str) -> str:

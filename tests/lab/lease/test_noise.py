@@ -22,7 +22,7 @@ from tests.lab.harness.pausing import paused, processes
 from tests.lab.harness.peerlab import HOME, PEERLAB, PREFIX, Host
 from tests.lab.harness.web_service import NOW_AND_THEN, Ring, WebServiceLab
 from tests.lab.lease import record
-from tests.lab.lease.test_speakers import TOKEN
+from tests.lab.lease.hosts import TOKEN
 
 MINUTES = float(os.environ.get("HASHELL_MINUTES", "1"))
 SEED = int(os.environ.get("HASHELL_SEED", "1"))

@@ -7,8 +7,8 @@ import pytest
 from tests.lab.harness import peerlab
 from tests.lab.harness.pausing import daemon, paused
 from tests.lab.harness.peerlab import HARNESS, NET, Host, wait_for
+from tests.lab.lease.hosts import AGENTS, mon
 
-AGENTS = "/usr/lib/ocf/resource.d/heartbeat"
 LOG = "/var/log/hashell/hashell.log"
 CONFIG = f"""property stonith-enabled=true
 primitive dev stonith:fence_fake params dev=x pcmk_host_list="node1 node2 node3"
@@ -40,10 +40,6 @@ def holder(lab: None) -> Host:
     found.write("/root/config.crm", CONFIG % found.name)
     found.run("hashell", "configure", "load", "update", "/root/config.crm", check=True, timeout=120)
     return found
-
-
-def mon(host: Host) -> str:
-    return host.run("crm_mon", "-1", "--failcounts").stdout
 
 
 def settle(host: Host) -> None:

@@ -19,6 +19,7 @@ from tests.lab.harness.pausing import SUPERVISOR, daemon, paused, ring_daemon
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.web_service import NOW_AND_THEN, WARM, Ring, WebServiceLab
 from tests.lab.lease import record
+from tests.lab.lease.hosts import TOKEN
 from tests.lab.lease.rounds import HOSTS, Rounds
 from tests.lab.lease.speakers import (
     ADDRESS6,
@@ -36,7 +37,6 @@ from tests.lab.lease.speakers import (
 ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "6"))
 SEED = int(os.environ.get("HASHELL_SEED", "1"))
 KINDS = os.environ.get("HASHELL_KINDS", "")
-TOKEN = float(os.environ.get("HASHELL_TOKEN", "300")) / 1000
 ADDRESS_BESIDE = f"""primitive ip6 ocf:heartbeat:IPaddr2 \\
     params ip={ADDRESS6} cidr_netmask=64 nic=eth0 nodad=true op monitor interval=10s
 colocation same inf: ip6 ip

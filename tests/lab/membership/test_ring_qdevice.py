@@ -15,7 +15,7 @@ from tests.lab.harness import extras, peerlab
 from tests.lab.harness.peerlab import wait_for
 from tests.lab.harness.ring import NET, Ring, RingConf, RingHost, up
 from tests.lab.membership import qnetd
-from tests.lab.membership.test_ring_votes import State, settled
+from tests.lab.membership.vote_states import State, settled
 
 STEPS = ("all", "kill 2", "server stops", "server returns", "boot 2", "cut 1", "heal", "stop 2")
 

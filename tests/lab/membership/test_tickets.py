@@ -7,18 +7,18 @@ paris, node2 is rome and node3 is the arbitrator. Each test continues from the p
 from __future__ import annotations
 
 import re
-import subprocess
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import shell
+from tests.lab.deploy.commands import shell
 from tests.lab.harness import admin, extras, oracle, peerlab
 from tests.lab.harness.health import list_alarms
 from tests.lab.harness.oracle import Oracle
-from tests.lab.harness.peerlab import HOME, Host, wait_for
+from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.membership.site_hosts import apt, online
 
 pytestmark = pytest.mark.timeout(900)
 SITES = ("-s", "paris=192.0.2.10 rome=192.0.2.20")
@@ -27,19 +27,6 @@ TIMES = {"expire": 20, "acquire-after": 8, "timeout": 1, "retries": 3}
 SERVICE = """primitive shop ocf:lab:Watched op monitor interval=5s
 rsc_ticket shop-at-one-site shop-ticket: shop loss-policy=stop
 """
-
-
-def apt(host: Host, *words: str) -> str:
-    """Run apt non-interactively on a lab host, using the outer host's network, and return its output."""
-    first = (HOME / "nodes" / str(host.number) / "init.pid").read_text().strip()
-    keep = ("-o", "Dpkg::Options::=--force-confold")
-    done = subprocess.run(
-        ["nsenter", "-t", first, "-m", "-u", "-p", "-i", "-r", "-w", "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-         "DEBIAN_FRONTEND=noninteractive", "apt-get", *words, "-y", *keep],
-        capture_output=True, text=True, timeout=300, stdin=subprocess.DEVNULL, check=False,
-    )  # fmt: skip
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
 
 
 @dataclass
@@ -68,11 +55,6 @@ class Sites:
     def start_booth(self, site: Host) -> None:
         shell(site, "-w", "resource", "start", "g-booth")
         wait_for(f"booth on {site.name}", lambda: site.run("booth", "list").returncode == 0, 60)
-
-
-def online(host: Host) -> None:
-    """Wait until `hashell status` shows the host online, because these hosts have no Pacemaker tools."""
-    wait_for(f"{host.name} online", lambda: f"Online: [ {host.name} ]" in host.run("hashell", "status").stdout, 120, 1)
 
 
 def power_on(host: Host) -> None:

@@ -9,11 +9,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.deploy.test_cluster_join import shell
+from tests.lab.deploy.commands import shell
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.migrated import stack
 from tests.lab.harness.peerlab import Host, wait_for
-from tests.lab.membership.test_tickets import apt, online
+from tests.lab.membership.site_hosts import apt, online
 
 pytestmark = pytest.mark.timeout(900)
 

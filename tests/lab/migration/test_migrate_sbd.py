@@ -9,7 +9,7 @@ from functools import cached_property
 
 import pytest
 
-from tests.lab.fencing.test_sbd import active
+from tests.lab.fencing.sbd_hosts import active
 from tests.lab.harness import admin, extras, shareddisk
 from tests.lab.harness.migrated import MigratedLab
 from tests.lab.harness.peerlab import Host

@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from tests.lab.deploy.test_unit_proxies import run
+from tests.lab.deploy.units import run
 from tests.lab.harness import admin, peerlab
 from tests.lab.harness.health import read_checks
 from tests.lab.harness.migrated import stack

@@ -14,7 +14,7 @@ import pytest
 
 from tests.lab.harness.mixed_cluster import NEW, OURS, MixedCluster, ask
 from tests.lab.harness.peerlab import Host, wait_for
-from tests.lab.mixed.test_mixture_changes import begin
+from tests.lab.mixed.initial_state import begin
 
 pytestmark = pytest.mark.timeout(1800)
 ROUNDS = 3

@@ -6,8 +6,8 @@ import pytest
 
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import Host, wait_for
-from tests.lab.lease.test_put_down import AGENTS, mon
-from tests.lab.recovery.test_cable_pull import load
+from tests.lab.lease.hosts import AGENTS, mon
+from tests.lab.recovery.configuration import load
 
 CONFIG = """property stonith-enabled=false load-threshold=1000% dc-preference=hashell
 primitive db ocf:heartbeat:Slow op monitor interval=10s role=Promoted op monitor interval=11s \\

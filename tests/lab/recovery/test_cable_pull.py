@@ -6,7 +6,8 @@ import pytest
 
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HARNESS, Host, wait_for
-from tests.lab.lease.test_put_down import AGENTS, mon
+from tests.lab.lease.hosts import AGENTS, mon
+from tests.lab.recovery.configuration import load
 
 CONFIG = """property stonith-enabled=true
 primitive dev stonith:fence_fake params dev=x pcmk_host_list=nobody
@@ -33,11 +34,6 @@ def hosts(lab: None) -> list[Host]:
     wait_for("three nodes online", lambda: "Online: [ node1 node2 node3 ]" in mon(hosts[0]), 180)
     load(hosts[0], CONFIG)
     return hosts
-
-
-def load(host: Host, text: str, *options: str) -> None:
-    host.write("/root/config.crm", text)
-    host.run("hashell", "-F", *options, "configure", "load", "update", "/root/config.crm", check=True, timeout=120)
 
 
 @pytest.mark.parametrize("is_dc", [False, True])

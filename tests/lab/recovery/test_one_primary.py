@@ -8,8 +8,8 @@ import pytest
 
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HARNESS, Host, wait_for
-from tests.lab.lease.test_put_down import AGENTS, mon
-from tests.lab.recovery.test_cable_pull import load
+from tests.lab.lease.hosts import AGENTS, mon
+from tests.lab.recovery.configuration import load
 
 CONFIG = """property stonith-enabled=true load-threshold=1000%
 primitive dev stonith:fence_fake params dev=x pcmk_host_list=nobody

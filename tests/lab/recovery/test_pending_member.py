@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.lab.harness import peerlab
 from tests.lab.harness.fencing import mon
 from tests.lab.harness.peerlab import HARNESS, Host, wait_for
-from tests.lab.recovery.test_cable_pull import load
+from tests.lab.recovery.configuration import load
 
 CONFIG = """property stonith-enabled=true startup-fencing=false dc-deadtime=5s
 primitive dev stonith:fence_fake params dev=x pcmk_host_list=node1,node2,node3

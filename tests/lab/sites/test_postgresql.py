@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.lab.databases.fault_sequence import SEQUENCE
 from tests.lab.databases.recipes import RECIPES
 from tests.lab.databases.scenario import Scenario
-from tests.lab.databases.test_recipes import SEQUENCE
 from tests.lab.harness.peerlab import Host
 from tests.lab.sites.database import query, query_as_client
 from tests.lab.sites.site import BMC_PASSWORD, DRY_RUN, POSTGRESQL, SSH_FILES, Site

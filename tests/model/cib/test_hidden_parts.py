@@ -2,24 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from hashell.model.cib import acl
 from hashell.model.cib.hidden_parts import Hidden
 from hashell.model.text.xml_format import parse
-
-CIB = (Path(__file__).parents[2] / "agenttools/data/cib.xml").read_text()
-
-
-def restrict(denied: str) -> str:
-    """Return a CIB of which the user kim may read everything but the matches of an XPath."""
-    acls = f"""<acls><acl_role id="most"><acl_permission id="all" kind="read" xpath="/cib"/>
-      <acl_permission id="but" kind="deny" xpath="{denied}"/></acl_role>
-      <acl_target id="kim"><role id="most"/></acl_target></acls></configuration>"""
-    options = '<nvpair id="acl" name="enable-acl" value="true"/><nvpair id="secret" name="db_password" value="x"/>'
-    return CIB.replace("</configuration>", acls).replace('<nvpair id="fencing"', f'{options}<nvpair id="fencing"')
+from tests.model.cib.acls import restrict
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,7 @@ from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.stack.crmd.graph.transition import unpack
 from hashell.status.why.resources import explain_resource
 from tests.simulation.policy import decide
-from tests.stack.crmd.holds.test_dependent_actions import EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
-from tests.stack.crmd.holds.test_promotion_guard import ELSEWHERE
+from tests.stack.crmd.holds.cibs import ELSEWHERE, EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
 
 AFTER = order("all", "x", 'first-action="promote" then-action="start"')
 BESIDE = '<rsc_colocation id="c" rsc="x" with-rsc="all" with-rsc-role="Promoted" score="INFINITY"/>'

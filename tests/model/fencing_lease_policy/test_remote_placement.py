@@ -5,10 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.fencing_lease_policy import Obstacle, ObstacleReason, coverage_of, find_covered
-from tests.model.fencing_lease_policy.test_coverage import SITE, cib
-
-NODES = "primitive far ocf:pacemaker:remote\nprimitive vm Dummy meta remote-node=guest\n"
-BAN = "location l ip rule -inf: '#kind' ne cluster\n"
+from tests.model.fencing_lease_policy.cibs import BAN, NODES, SITE, cib
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.fencing_lease_policy.suspensions import Cause, Suspensions
-from tests.model.fencing_lease_policy.test_coverage import DB, HERE, IP, SITE, WEB, cib, history
+from tests.model.fencing_lease_policy.cibs import DB, HERE, IP, SITE, WEB, cib, history
 
 ON_FIRST = history("ip") + history("web") + history("db", "stop")
 ON_SECOND = history("ip", "stop") + history("web", "stop") + history("db")

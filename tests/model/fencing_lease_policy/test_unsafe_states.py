@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from tests.model.fencing_lease_policy.test_coverage import DISK, LEFT, NODE, SITE, cib, history, said
-from tests.model.fencing_lease_policy.test_remote_placement import BAN, NODES
+from tests.model.fencing_lease_policy.cibs import BAN, DISK, LEFT, NODE, NODES, SITE, cib, history, said
 
 FABRIC = "primitive fabric stonith:fence_scsi meta provides=unfencing\n"
 

@@ -10,9 +10,9 @@ from hashell.server.console.actions import Menus
 from hashell.status.dashboard.board import Board, NodeView
 from hashell.status.dashboard.notices import notices_of
 from hashell.tui.key_bindings import key_for
-from tests.server.console.test_overview import describe, find
+from tests.server.console.overviews import describe, find
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import dead, with_meta, without
+from tests.status.dashboard.cibs import dead, with_meta, without
 
 
 @pytest.mark.parametrize(

@@ -5,17 +5,9 @@ import pytest
 from hashell.model.cib.hidden_parts import Hidden, mark_hidden_parts
 from hashell.server.console.overview import build_overview
 from hashell.status.dashboard.snapshot import snapshot_of
+from tests.server.console.overviews import describe, find
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import dead, with_meta, without
-
-
-def describe(cib):
-    return build_overview(snapshot_of(cib, when=1_700_000_100), ())
-
-
-def find(cib, name):
-    overview = describe(cib)
-    return next(entry for entry in [*overview["nodes"], *overview["resources"]] if entry["id"] == name)
+from tests.status.dashboard.cibs import dead, with_meta, without
 
 
 def test_a_failure_comes_first_with_its_reason():

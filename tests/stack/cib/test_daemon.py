@@ -7,7 +7,6 @@ import random
 import signal
 import sys
 import threading
-from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
@@ -21,41 +20,20 @@ from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.text.xml_format import compact, parse
-from hashell.settings import NodeSettings
-from hashell.stack.cib.daemon import main, schema_of_tools
+from hashell.stack.cib.daemon import schema_of_tools
 from hashell.stack.cib.disk_writer import DiskWriter
 from hashell.stack.cib.snapshot import Snapshot
 from hashell.stack.cib.storage import CibNotWritten, CibStorage
-from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
+from hashell.stack.wire.cib.client import CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from tests.model.randomcib import BASE, mutate
-from tests.stack.wire.fakering import FakeRing
+from tests.stack.cib.daemons import DUMMY, connected, stack
 from tests.support.patience import DEADLINE, until
 
-DUMMY = '<primitive id="{}" class="ocf" provider="pacemaker" type="Dummy"/>'
-
-
-class Stack:
-    """A membership daemon and a CIB manager in this process."""
-
-    def __init__(self, folder: Path) -> None:
-        self.ring = FakeRing()
-        self.settings: NodeSettings = replace(self.ring.settings, state_dir=folder, run_dir=folder / "run")
-        self.settings.cib_snapshot.parent.mkdir(parents=True, exist_ok=True)
-        self.stop = asyncio.Event()
-        self.task: asyncio.Task[int] | None = None
-
-    async def start(self) -> None:
-        self.stop = asyncio.Event()
-        self.task = asyncio.create_task(main(self.settings, self.stop))
-
-    async def end(self) -> int:
-        self.stop.set()
-        assert self.task is not None
-        return await asyncio.wait_for(self.task, DEADLINE)
+__all__ = ["stack"]  # fixtures
 
 
 @pytest.fixture
@@ -63,23 +41,6 @@ def as_guests(monkeypatch) -> None:
     """Treat every client as an unprivileged member of haclient."""
     monkeypatch.setattr(PacemakerServer, "is_privileged", lambda _server, _uid: False)
     monkeypatch.setattr(PacemakerServer, "_authorise", lambda _server, _who: 0)
-
-
-@pytest.fixture
-async def stack(tmp_path) -> AsyncIterator[Stack]:
-    stack = Stack(tmp_path)
-    await stack.ring.start()
-    await stack.start()
-    yield stack
-    if stack.task is not None and not stack.task.done():
-        await stack.end()
-    await stack.ring.close()
-
-
-async def connected(stack: Stack, name: str = "test", **options) -> CibClient:
-    client = CibClient(stack.settings, name, **options)
-    await client.connect(DEADLINE)
-    return client
 
 
 async def test_change_is_acknowledged_notified_and_written_to_disk(stack):

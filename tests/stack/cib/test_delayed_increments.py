@@ -2,7 +2,7 @@
 
 from hashell.model.text.xml_format import parse
 from hashell.stack.cib import admin_epoch
-from tests.stack.cib.test_commits import Cluster, has, result_of
+from tests.stack.cib.cluster import Cluster, has, result_of
 
 
 class DelayingCluster(Cluster):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hashell.model.cib.document import CallOption, Rc
 from hashell.stack.wire.cib.messages import ALL_DIGESTS
 from tests.stack.cib.network import Network, Node
-from tests.stack.cib.test_peer_versions import configured
+from tests.stack.cib.peer_versions import configured
 
 
 def start_survey(node: Node) -> None:

@@ -13,8 +13,8 @@ from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network
-from tests.stack.cib.test_peer_versions import Older, configured, version
-from tests.stack.cib.test_transfers import CHANGES, STATE, STOP, change, having
+from tests.stack.cib.peer_versions import Older, configured, version
+from tests.stack.cib.transfers import CHANGES, STATE, STOP, change, having
 
 STOPPED = CHANGES[0][2]
 ALL_NODES = ["n1", "n2", "n3"]

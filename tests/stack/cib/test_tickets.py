@@ -12,8 +12,8 @@ from hashell.stack.cib import receipts
 from hashell.stack.cib.daemon import TicketFile
 from hashell.stack.cib.ticket_records import TAG, Record, TicketRecords
 from hashell.stack.wire.cib import messages
+from tests.stack.cib.cluster import Cluster, has, result_of, version_of
 from tests.stack.cib.network import SYNC, Node
-from tests.stack.cib.test_commits import Cluster, has, result_of, version_of
 
 GRANT, REVOKE, STANDBY = 'granted="true"', 'granted="false"', 'standby="true"'
 CLEAN_UP = ""

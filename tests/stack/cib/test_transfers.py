@@ -11,12 +11,8 @@ from hashell.model.text.xml_format import parse
 from hashell.stack.cib import transfers
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network, Node
-from tests.stack.cib.test_peer_versions import ALL, configured, knowing, version
-
-STOP = """<primitive id="web"><meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/>
-</meta_attributes></primitive>"""
-STATE = '<node_state id="{0}" uname="n{0}"/>'
-CHANGES = (("resources", STOP, ".//nvpair[@id='m-r']"), ("status", STATE.format(7), "status/node_state[@id='7']"))
+from tests.stack.cib.peer_versions import ALL, configured, knowing, version
+from tests.stack.cib.transfers import CHANGES, STATE, STOP, change, having
 
 
 @pytest.fixture
@@ -25,20 +21,9 @@ def net() -> Network:
     return Network("n1", "n2", "n3", documents={"n2": configured(), "n3": configured()})
 
 
-def change(net: Network, section: str, data: str, *, first: bool = False) -> None:
-    """By a client of n2. first: it comes before all that is under way."""
-    net["n2"].ask(net["n2"].client("user"), "cib_modify", data, int(CallOption.CAN_CREATE), cib_section=section)
-    if first:
-        net.queue.rotate()
-
-
 def until_the_copy(net: Network) -> None:
     while not net.queue[0][1].startswith("<copy "):
         net.step()
-
-
-def having(net: Network, path: str) -> list[str]:
-    return [name for name, node in net.nodes.items() if node.core.document.find(path) is not None]
 
 
 @pytest.mark.parametrize(("section", "data", "path"), CHANGES, ids=("configuration", "status"))

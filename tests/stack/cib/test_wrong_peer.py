@@ -15,7 +15,7 @@ from hashell.stack.process_setup import RepeatFilter
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.corosync import cpg
 from hashell.stack.wire.peers.frame import ClusterMessage, encode
-from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack
+from tests.stack.cib.daemons import DUMMY, Stack, connected, stack
 from tests.support.patience import until
 
 __all__ = ["stack"]

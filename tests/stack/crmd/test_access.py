@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.crmd.effects import AttrdUpdate
-from tests.stack.crmd.test_controller import attribute, cluster, envelope, rsc_op
+from tests.stack.crmd.controllers import attribute, cluster, envelope, rsc_op
 
 
 @pytest.mark.parametrize("task", ["lrm_fail", "lrm_invoke", "probe_again", "lrm_delete"])

@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.operation import Operation
 from hashell.stack.crmd.state_tables import State
-from tests.stack.crmd.failover.test_silent_nodes import SlowDevice
+from tests.stack.crmd.failover.slow_fencing import SlowDevice
 
 
 class BusyDc(SlowDevice):

@@ -18,38 +18,11 @@ from hashell.stack.crmd.membership.peers import OURS, THEIRS
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
-
-DUMMY = '<primitive id="{0}" class="ocf" provider="heartbeat" type="Dummy"/>'
-KEY = "415:0:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx"
-
-
-def cluster(count: int = 3, *resources: str, fencing: bool = False) -> PerfectWorld:
-    """Return a settled cluster with these primitives running."""
-    world = PerfectWorld(count)
-    world.start(*range(1, count + 1))
-    world.run_until(world.settled, 60)
-    if fencing:
-        world.configure(
-            "crm_config",
-            '<crm_config><cluster_property_set id="x"><nvpair id="x-f" name="stonith-enabled" value="true"/>'
-            "</cluster_property_set></crm_config>",
-        )
-    if resources:
-        world.configure("resources", "<resources>" + "".join(DUMMY.format(r) for r in resources) + "</resources>")
-        world.run_until(lambda: world.settled() and all(world.holders(r) for r in resources), 60)
-        world.run(1)
-    return world
+from tests.stack.crmd.controllers import DUMMY, KEY, attribute, cluster, envelope, rsc_op
 
 
 def state_of(world: PerfectWorld, name: str) -> etree._Element:
     return world.cib.xpath(f"status/node_state[@uname='{name}']")[0]
-
-
-def attribute(world: PerfectWorld, name: str, attribute_name: str) -> str | None:
-    found = world.cib.xpath(
-        f"status/node_state[@uname='{name}']/transient_attributes//nvpair[@name='{attribute_name}']/@value"
-    )
-    return str(found[0]) if found else None
 
 
 def client_ask(world: PerfectWorld, node_id: int, text: str) -> list[etree._Element]:
@@ -58,15 +31,6 @@ def client_ask(world: PerfectWorld, node_id: int, text: str) -> list[etree._Elem
     host.do(lambda core: core.client_request("client-uuid", etree.fromstring(text), world.now))
     world.run(2)
     return host.client_replies
-
-
-def envelope(task: str, system: str, *, host: str = "", data: str = "", extra: str = "") -> str:
-    to = f'crm_host_to="{host}" ' if host else ""
-    inner = f"<crm_xml>{data}</crm_xml>" if data else ""
-    return (
-        f'<message origin="t" t="crmd" subt="request" version="3.20.0" reference="r1" crm_sys_from="9_tool" {to}'
-        f'crm_sys_to="{system}" crm_task="{task}" {extra}>{inner}</message>'
-    )
 
 
 def test_three_nodes_elect_the_busiest_and_join() -> None:
@@ -408,13 +372,6 @@ def test_bad_peer_messages_change_nothing() -> None:
             host.do(partial(Controller.peer_message, sender=sender, message=etree.fromstring(text), now=world.now))
     world.run_until(world.settled, 60)
     assert sorted(world.hosts) == [1, 2] and all(host.alive for host in world.hosts.values())
-
-
-def rsc_op(resource: str, node: str, extra: str = "") -> str:
-    return (
-        f'<rsc_op transition-key="{KEY}" on_node="{node}" {extra}>{DUMMY.format(resource)}'
-        '<attributes crm_feature_set="3.20.0" CRM_meta_timeout="60000"/></rsc_op>'
-    )
 
 
 def test_cleanup_forgets_and_probes_again() -> None:

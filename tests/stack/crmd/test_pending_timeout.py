@@ -12,7 +12,7 @@ from hashell.model.cib.version import FEATURE_SET
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.sites import pairs
-from tests.stack.crmd.test_wait_reasons import DATABASE, set_options
+from tests.stack.crmd.waits import DATABASE, set_options
 
 #: A new cluster has the older one if the tools of another Pacemaker release are installed. It has no timestamps.
 FEATURE_SETS = [FEATURE_SET, "3.16.1"]

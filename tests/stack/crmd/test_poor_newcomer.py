@@ -11,7 +11,7 @@ from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_unmet_nodes import RESOURCES
+from tests.stack.crmd.unmet_nodes import RESOURCES
 
 NEWCOMER = 3
 

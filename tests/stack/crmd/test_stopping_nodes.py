@@ -17,7 +17,7 @@ from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import AskCib, Effect, LogLine
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_unmet_nodes import FENCE, fenced
+from tests.stack.crmd.unmet_nodes import FENCE, fenced
 
 NAMES = "abc"
 

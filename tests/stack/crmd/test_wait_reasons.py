@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.wait_reasons import WAITS, Expiry, Wait, WaitReason, decode_waits
+from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.stack.crmd.state_tables import State
-from hashell.stack.wire.pacemaker.envelope import Envelope
 from hashell.status.dashboard.dc_waits import wait_notices, wait_problems
 from hashell.status.why.dc_waits import add_waits
 from hashell.status.why.resources import explain_resource
@@ -15,26 +14,7 @@ from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.sites import pairs
 from tests.simulation.waits import check_waits
-
-DUMMY = '<primitive id="{}" class="ocf" provider="heartbeat" type="Dummy"/>'
-DATABASE = (
-    f'<clone id="db"><meta_attributes id="m">{pairs("m", promotable="true")}</meta_attributes>{DUMMY.format("pg")}'
-    '</clone><primitive id="power" class="stonith" type="fence_power"/>'
-)
-
-
-def set_options(world: PerfectWorld, **options: str) -> None:
-    properties = f'<cluster_property_set id="o">{pairs("o", **options)}</cluster_property_set>'
-    world.configure("crm_config", f"<crm_config>{properties}</crm_config>")
-
-
-def ask_dc(world: PerfectWorld, user: str = "root") -> tuple[Wait, ...]:
-    """Return the waits as a client on n1, which is not the DC, receives them."""
-    request = Envelope(task="ping", reference="r", sys_from="client", sys_to="dc").element(None)
-    request.attrib.update({WAITS: "true", "crm_user": user})
-    world.hosts[1].do(lambda core: core.client_request("client", request, world.now))
-    world.run(0.01)
-    return decode_waits(world.hosts[1].client_replies.pop())
+from tests.stack.crmd.waits import DATABASE, DUMMY, ask_dc, set_options
 
 
 @pytest.fixture

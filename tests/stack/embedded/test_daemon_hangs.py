@@ -14,7 +14,7 @@ import pytest
 
 from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP
 from hashell.status.dashboard.problem_detection import problems_of
-from tests.stack.embedded.test_daemon_kills import Stage, Watch, is_served, stage
+from tests.stack.embedded.website import Stage, Watch, is_served, stage
 from tests.support.patience import until
 
 __all__ = ["stage"]

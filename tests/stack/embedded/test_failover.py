@@ -8,7 +8,7 @@ import shutil
 
 import pytest
 
-from tests.stack.embedded.test_daemon_kills import ADDRESS, Stage, find_free_port, is_served
+from tests.stack.embedded.website import ADDRESS, Stage, find_free_port, is_served
 from tests.support.patience import DEADLINE, until
 
 CONFIGURATION = """

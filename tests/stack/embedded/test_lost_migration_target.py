@@ -7,7 +7,7 @@ import pytest
 from lxml import etree
 
 from hashell.stack.embedded.plan import own_agents
-from tests.stack.embedded.test_daemon_kills import Stage
+from tests.stack.embedded.website import Stage
 from tests.support.patience import DEADLINE, until
 
 AGENT = Path(__file__).parents[1] / "lrmd" / "agents" / "migrating"

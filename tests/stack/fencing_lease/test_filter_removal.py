@@ -14,7 +14,7 @@ from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.fencing_lease import address_removal, filter_removal
 from hashell.stack.fencing_lease.packet_filter import OPEN
-from tests.model.fencing_lease_policy.test_coverage import HERE, cib, history
+from tests.model.fencing_lease_policy.cibs import HERE, cib, history
 
 
 class Left:

@@ -17,7 +17,7 @@ from hashell.stack.effects import RunAgent
 from hashell.stack.lrmd.agent_log import MAX_LINE_LENGTH, MAX_LINES, PERIOD, AgentLog
 from hashell.stack.lrmd.failure_watch import FailureWatch
 from hashell.stack.lrmd.running_agents import AgentRuns
-from tests.ra.test_secrets import keep
+from tests.ra.secret_files import keep
 
 AGENT = AgentId("ocf", "test", "noisy")
 START, MONITOR = AgentJob(AGENT, "db", "start"), AgentJob(AGENT, "db", "monitor", interval=10)

@@ -8,16 +8,10 @@ from hashell.model.events import EventId
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
-from tests.stack.lrmd.test_state_machine import OK, Bench, events, runs
+from tests.stack.lrmd.core_bench import OK, Bench, add_monitor, events, runs
 
 CAUSE = "process 7 (nginx) exited"
 NOT_RUNNING = OperationResult(7, ExecStatus.DONE)
-
-
-def add_monitor(bench: Bench, interval: int = 10000, result: OperationResult = OK, parameters: str = "") -> int:
-    ((run, _action),) = runs(bench.exec("monitor", interval, parameters=parameters))
-    bench.finish(run, result)
-    return run
 
 
 def suspect(bench: Bench, resource: str = "D") -> list[Effect]:

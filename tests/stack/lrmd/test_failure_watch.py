@@ -19,7 +19,7 @@ from hashell.ra.daemon_search import read_process
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd import failure_watch
 from hashell.stack.lrmd.event_policy import EventPolicy
-from tests.stack.lrmd.test_daemon import Bench, serving
+from tests.stack.lrmd.daemon_bench import Bench, serving
 from tests.support.patience import until
 
 HOUR = 3_600_000

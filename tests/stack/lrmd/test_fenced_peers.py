@@ -14,8 +14,7 @@ from hashell.model.result_codes import ExecStatus
 from hashell.ra import replication_links
 from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.stack.lrmd import fenced_peers
-from tests.stack.lrmd.test_early_monitors import add_monitor
-from tests.stack.lrmd.test_state_machine import Bench
+from tests.stack.lrmd.core_bench import Bench, add_monitor
 from tests.support.patience import until
 
 DISK = AgentJob(AgentId.parse("ocf:linbit:drbd"), "disk", "monitor", interval=29)

@@ -8,7 +8,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.nodes import find_local, read_nodes
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.membership.effective_config import EffectiveConfig, build_effective_config, compute_totem_values
-from tests.stack.corosyncconf.test_parser import GOOD, changed
+from tests.stack.corosyncconf.samples import GOOD, changed
 
 
 def facts(text: str = GOOD, name: str = "beta") -> EffectiveConfig:

@@ -15,7 +15,7 @@ from hashell.stack.membership import lease_service
 from hashell.stack.membership.lease_service import FENCED, WANTED, LeaseHolder, find_quorum_obstacle
 from hashell.stack.membership.votequorum.calculation import DeviceConfig, VoteConfig
 from hashell.stack.wire.corosync.cmap import CmapType
-from tests.stack.membership.test_daemon import Lab
+from tests.stack.membership.loopback_ring import Lab
 from tests.support.patience import until
 
 

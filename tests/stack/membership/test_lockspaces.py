@@ -10,7 +10,7 @@ import pytest
 from hashell.stack.membership.ipc import lockspace_gate
 from hashell.stack.wire.corosync import ipc_clients
 from hashell.stack.wire.ipc import frame
-from tests.stack.membership.test_daemon import lab  # noqa: F401
+from tests.stack.membership.loopback_ring import lab  # noqa: F401
 from tests.support.patience import DEADLINE, until
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.stack.membership.test_daemon import Lab
+from tests.stack.membership.loopback_ring import Lab
 from tests.support.patience import until
 
 

@@ -13,7 +13,7 @@ from hashell.stack.membership import token_tuner
 from hashell.stack.membership.auto_token_timeout.common_token import CommonToken
 from hashell.stack.membership.auto_token_timeout.estimator import TokenEstimator
 from hashell.stack.membership.token_tuner import ALARMS
-from tests.stack.membership.test_daemon import Lab
+from tests.stack.membership.loopback_ring import Lab
 from tests.support.patience import until
 
 WISH = "  hashell_token: auto\n"

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.replica_list import DC_VERSION
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import schedule
-from tests.operations.test_commit import FENCING, OVERRIDE, Site
+from tests.operations.site import FENCING, OVERRIDE, Site
 from tests.shell.runningcib import let_run
 
 RECIPE = Path(__file__).parents[3] / "examples/postgresql-paf.crm"

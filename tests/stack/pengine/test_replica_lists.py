@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.replica_list import DC_VERSION, PREFIX, PRIMARY_PREFIX, SET_ID, UPKEEP_TAG, build_pair
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import Role, schedule
-from tests.operations.test_commit import FENCING, Site, attributes, prop
+from tests.operations.site import FENCING, Site, attributes, prop
 from tests.shell.runningcib import let_run
 
 KEY = "1:1:0:6f4f1b2c-0d3b-4a1e-9a55-000000000000"

@@ -9,7 +9,7 @@ from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
 from hashell.model.values.dates import from_epoch
 from hashell.stack.pengine import schedule
 from hashell.status.simulation.resulting_cib import cib_after_transition
-from tests.operations.test_commit import FENCING, Site, prop
+from tests.operations.site import FENCING, Site, prop
 from tests.shell.runningcib import let_run
 
 

@@ -31,6 +31,7 @@ from hashell.stack.stonithd.power_on import SavePowerOns
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import SaveWatchdogTimeouts, format_timeouts, parse_timeouts
 from hashell.stack.stonithd.state_machine import Fencer
+from hashell.stack.stonithd.topology import LevelKey
 
 GOOD = FenceResult(0, ExecStatus.DONE)
 BAD = FenceResult(1, ExecStatus.ERROR, "agent says no")
@@ -240,3 +241,9 @@ class Bus:
 
     def fencing_runs(self) -> list[tuple[str, str]]:
         return [(node, o["action"]) for node, o in self.runs if o["action"] in ("off", "on", "reboot")]
+
+
+def topology(bus: Bus, *levels: list[str]) -> None:
+    for core in bus.cores.values():
+        for number, devices in enumerate(levels, 1):
+            core.topology.add(LevelKey("target", "n3"), number, devices)

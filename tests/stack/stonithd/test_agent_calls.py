@@ -9,8 +9,7 @@ from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import FenceResult
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device_registry import DeviceSpec
-from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status
-from tests.stack.stonithd.test_levels import topology
+from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status, topology
 
 OK, FAILED, TIMED_OUT = ("0", "0"), ("4", "1"), ("2", "1")
 

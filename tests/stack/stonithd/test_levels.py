@@ -4,13 +4,7 @@ from __future__ import annotations
 
 from hashell.model.text.xml_format import compact
 from hashell.stack.stonithd.topology import LevelKey
-from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
-
-
-def topology(bus: Bus, *levels: list[str]) -> None:
-    for core in bus.cores.values():
-        for number, devices in enumerate(levels, 1):
-            core.topology.add(LevelKey("target", "n3"), number, devices)
+from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status, topology
 
 
 def test_reboot_with_several_devices_turns_all_off_and_then_on() -> None:

@@ -11,8 +11,7 @@ from hashell.ra.agent_types import FenceResult
 from hashell.stack.effects import Effect, KillRun, LogLine
 from hashell.stack.stonithd.topology import LevelKey
 from hashell.stack.wire.stonithd.messages import read_power_state
-from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status
-from tests.stack.stonithd.test_levels import topology
+from tests.stack.stonithd.bus import BAD, CALL, GOOD, META, Bus, metadata, status, topology
 
 ANSWERS = {"on": GOOD, "off": FenceResult(2, ExecStatus.ERROR), "error": BAD}
 QUERY = CALL.format("st_power_state", 0, '<st_calldata><st_power_state st_target="n3"/></st_calldata>')

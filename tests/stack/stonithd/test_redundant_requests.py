@@ -14,26 +14,7 @@ from hashell.stack.stonithd.redundant_requests import TARGET_REJOINED
 from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.wire.stonithd.operation import FenceOp, State
 from tests.stack.stonithd.bus import BAD, GOOD, Bus, status
-
-ALL = ["n1", "n2", "n3"]
-LEFT = ["n1", "n2"]
-
-
-def cluster(*, seconds: float = 1.0, member: bool = True) -> Bus:
-    """Return three fencers, of which n2 has the device."""
-    bus = Bus(*ALL)
-    for core in bus.cores.values():
-        core.set_membership(ALL)
-        core.nodeids.update({name: name[1:] if member else name for name in ALL})
-    bus.device("n2", "F")
-    bus.behaviour = lambda node, options: (seconds, GOOD)
-    return bus
-
-
-def lose(bus: Bus, node: str = "n3") -> None:
-    bus.kill(node)
-    for name in bus.alive:
-        bus.cores[name].set_membership(bus.alive)
+from tests.stack.stonithd.node_loss import ALL, LEFT, cluster, lose
 
 
 def come_back(bus: Bus, node: str = "n3") -> None:

@@ -11,7 +11,7 @@ from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.stonithd.topology import LevelKey
 from hashell.stack.wire.stonithd.messages import CallOption
 from tests.stack.stonithd.bus import GOOD, Bus, status
-from tests.stack.stonithd.test_self_fencing import NAMES, REFUSED, confirm, stop
+from tests.stack.stonithd.self_fencing import NAMES, REFUSED, confirm, stop
 
 FENCED = ("0", "0")
 

@@ -10,22 +10,17 @@ from lxml import etree
 
 from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.ring_timing import RingTiming
-from hashell.stack.stonithd.configuration import FencingConfiguration, read_configuration
+from hashell.stack.stonithd.configuration import read_configuration
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing, format_timeouts
 from hashell.stack.stonithd.state_machine import Fencer
-from hashell.stack.wire.stonithd.messages import FOR_EARLIER_BOOT, RESETS_IN, CallOption
+from hashell.stack.wire.stonithd.messages import FOR_EARLIER_BOOT, RESETS_IN
 from tests.stack.stonithd.bus import GOOD, Bus, status
+from tests.stack.stonithd.self_fencing import NAMES, OPTIONS, REFUSED, confirm, stop, waited
 
 OPTION = """<cib><configuration><crm_config><cluster_property_set id="o">
 <nvpair id="a" name="stonith-watchdog-timeout" value="10s"/><nvpair id="b" name="have-watchdog" value="{}"/>
 </cluster_property_set></crm_config><nodes/><resources>{}</resources></configuration><status/></cib>"""
-
-
-NAMES = ("n1", "n2", "n3")
-OPTIONS = FencingConfiguration(
-    waiting_ms=10_000, have_watchdog=True, nodeids={name: str(number) for number, name in enumerate(NAMES, 1)}
-)
 
 
 def cluster(*guarded: str) -> Bus:
@@ -37,14 +32,6 @@ def cluster(*guarded: str) -> Bus:
         bus.apply(name, core.watchdog(5000 if there else 0, bus.at(), guarded=there))
     bus.run(1)
     return bus
-
-
-def waited(bus: Bus, target: str = "n3") -> tuple[float, tuple[str | None, str | None]]:
-    """Fence the target from n1, and return the elapsed seconds and the result."""
-    client, began = bus.client("n1"), bus.now
-    bus.fence(client, target, "reboot")
-    bus.run()
-    return round(bus.now - began, 1), status(bus.result(client))
 
 
 def test_lost_node_counts_as_fenced_after_the_wait() -> None:
@@ -358,16 +345,6 @@ def test_a_restart_of_hashelld_is_not_a_reset(before, booted):
     assert Process("b@boot2").has_rebooted_since(before) == booted
 
 
-REFUSED = ("10", "1")
-
-
-def stop(bus: Bus, node: str, *left_running: str) -> None:
-    """Stop a node cleanly, while the given nodes run resources that a stop leaves alone."""
-    bus.apply(node, bus.cores[node].handle_clean_stop(left_running))
-    bus.run(0.1)
-    bus.kill(node)
-
-
 def start(bus: Bus, *nodes: str) -> None:
     """Start new fencers, whose watchdogs are then armed."""
     bus.alive += [node for node in nodes if node not in bus.alive]
@@ -438,13 +415,6 @@ def test_older_releases_load_a_disarmed_watchdog_as_a_missing_one():
     stop(bus, "n3", "n3")
     saved = json.loads(format_timeouts(bus.kept["n1"]))
     assert {name: told for name, told in saved.items() if isinstance(told, int)} == {"n1": 5000, "n2": 5000, "n3": 0}
-
-
-def confirm(bus: Bus, node: str) -> None:
-    client = bus.client("n1")
-    bus.fence(client, node, options=int(CallOption.MANUAL_ACK))
-    bus.run()
-    assert status(bus.result(client)) == ("0", "0")
 
 
 def test_node_that_was_confirmed_to_be_off_does_not_block_the_next_start_of_the_cluster():

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from tests.stack.stonithd.bus import status
-from tests.stack.stonithd.test_levels import topology
-from tests.stack.stonithd.test_redundant_requests import ALL, LEFT, cluster, lose
+from tests.stack.stonithd.bus import status, topology
+from tests.stack.stonithd.node_loss import ALL, LEFT, cluster, lose
 
 
 def test_node_that_was_unfenced_since_is_fenced_again() -> None:

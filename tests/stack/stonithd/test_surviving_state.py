@@ -12,7 +12,7 @@ from hashell.stack.stonithd.configuration import list_returned_remotes
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.wire.stonithd.messages import POWER_ON, CallOption
 from tests.stack.stonithd.bus import BAD
-from tests.stack.stonithd.test_power_on import OK, Site
+from tests.stack.stonithd.reboots import OK, Site
 
 DESTROYED = (0.5, FenceResult(0, ExecStatus.DONE, stdout="Success: Powered OFF\n"))
 SKIPPED = (0.5, FenceResult(0, ExecStatus.DONE, stdout="Success: Already OFF\n"))

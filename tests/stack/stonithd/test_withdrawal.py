@@ -14,7 +14,7 @@ from hashell.stack.stonithd.state_machine import Fencer
 from hashell.stack.stonithd.withdrawal import SaveInformed
 from hashell.stack.wire.stonithd.messages import RESETS_IN
 from tests.stack.stonithd.bus import Bus
-from tests.stack.stonithd.test_self_fencing import NAMES, OPTIONS, REFUSED, waited
+from tests.stack.stonithd.self_fencing import NAMES, OPTIONS, REFUSED, waited
 
 FENCED = ("0", "0")
 BUSY = StopSurvey(("n3",))

@@ -11,7 +11,7 @@ import pytest
 
 import hashell
 from hashell.stack.supervisor.lazy_imports import LAZY_MODULES, find_broken_modules
-from tests.stack.supervisor.test_memory import modules_after
+from tests.stack.supervisor.loaded_modules import modules_after
 
 ROOT = Path(hashell.__file__).parent.parent
 #: For each program, code that imports what it has loaded by the end of its start.

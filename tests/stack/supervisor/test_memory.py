@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 import time
 
 import pytest
@@ -17,18 +15,7 @@ from hashell.stack.supervisor.check_process import run_forked
 from hashell.stack.supervisor.node_process import NodeProcess
 from hashell.stack.supervisor.startup_checks import AlreadyRunning
 from hashell.stack.supervisor.state_machine import DaemonSpec
-
-
-def modules_after(code: str) -> set[str]:
-    """Return the modules that a fresh interpreter has loaded after running `code`."""
-    result = subprocess.run(
-        [sys.executable, "-c", f"{code}\nimport sys; print(' '.join(sys.modules))"],
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    return set(result.stdout.split())
-
+from tests.stack.supervisor.loaded_modules import modules_after
 
 LOAD = "from hashell.stack import hashelld\nhashelld.load_daemons(hashelld.DAEMONS)"
 

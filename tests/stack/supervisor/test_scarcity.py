@@ -20,8 +20,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.supervisor.node_lock import AlreadyRunning, NodeLock, pid_file
 from hashell.stack.supervisor.process_cleanup import kill_marked
 from hashell.stack.supervisor.startup_checks import running_pid
-from tests.stack.supervisor.test_node import DEADLINE, Node
-from tests.support.patience import wait_until
+from tests.stack.supervisor.process_node import Node
+from tests.support.patience import DEADLINE, wait_until
 
 #: What fails once, and with which error, when there is a file of its name.
 SCARCE = {

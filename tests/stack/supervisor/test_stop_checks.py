@@ -6,7 +6,7 @@ import pytest
 
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.supervisor.state_machine import COMPLETE, Phase, StopCheck
-from tests.stack.supervisor.test_state_machine import Node
+from tests.stack.supervisor.core_node import Node
 
 
 def begin_stop(*, has_sbd_disk=False):

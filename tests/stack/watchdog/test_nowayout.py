@@ -10,7 +10,7 @@ import pytest
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog import manager, sbd, self_fencing
 from tests.stack.watchdog.nowayout import nowayout_driver
-from tests.stack.watchdog.test_manager import Surroundings, around
+from tests.stack.watchdog.surroundings import Surroundings, around
 
 __all__ = ["around"]
 

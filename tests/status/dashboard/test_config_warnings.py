@@ -14,26 +14,10 @@ from hashell.status.dashboard import config_warnings
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.live.snapshot_reader import Reader
-from tests.stack.pengine.cibs import cib, group, ran, state
+from tests.stack.pengine.cibs import cib, ran, state
+from tests.status.dashboard.cibs import site
 
 NOW = 1_700_000_000.0
-
-
-def agent(name: str, kind: str, parameter: str, value: str) -> str:
-    pair = f'<nvpair id="{name}-p" name="{parameter}" value="{value}"/>'
-    return (
-        f'<primitive id="{name}" class="ocf" provider="heartbeat" type="{kind}">'
-        f'<instance_attributes id="{name}-i">{pair}</instance_attributes></primitive>'
-    )
-
-
-def site(*, together: bool, number: int = 1) -> str:
-    address = f"192.0.2.{number}"
-    ip, server = (
-        agent(f"ip{number}", "IPaddr2", "ip", address),
-        agent(f"web{number}", "webserver", "listenaddress", address),
-    )
-    return group(f"site{number}", ip, server) if together else ip + server
 
 
 def notices(text: str) -> list[str]:

@@ -12,7 +12,7 @@ from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.listing.display import Display
 from hashell.status.membership.lease_view import LeaseView
-from tests.model.fencing_lease_policy.test_coverage import cib
+from tests.model.fencing_lease_policy.cibs import cib
 
 EXPIRED = LeaseView("held", "silent until there is a majority")
 

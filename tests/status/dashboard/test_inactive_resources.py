@@ -15,32 +15,11 @@ from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.metrics import collect_metrics
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status.clusters import cluster
+from tests.status.dashboard.cibs import dead, with_meta, without
 from tests.status.why.situations import failcount, failed
 from tests.support.hashellcommand import Hashell
 
 NOW = 1_700_000_100.0
-
-
-def without(cib: etree._Element, *names: str) -> etree._Element:
-    """Return the CIB without any history of the named resources, or of all resources if none is named."""
-    for lrm in list(cib.iter("lrm_resource")):
-        if not names or lrm.get("id") in names:
-            lrm.getparent().remove(lrm)
-    return cib
-
-
-def dead(cib: etree._Element, name: str) -> etree._Element:
-    """Return the CIB with the named node lost and awaiting fencing."""
-    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
-    lost = {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "member"}
-    cib.find(f"status/node_state[@uname='{name}']").attrib.update(lost)
-    return cib
-
-
-def with_meta(cib: etree._Element, resource: str, name: str, value: str) -> etree._Element:
-    block = etree.SubElement(cib.find(f".//*[@id='{resource}']"), "meta_attributes", id=f"{resource}-m")
-    etree.SubElement(block, "nvpair", id=f"{resource}-{name}", name=name, value=value)
-    return cib
 
 
 def problems(cib: etree._Element) -> list[Problem]:

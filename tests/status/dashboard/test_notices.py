@@ -32,7 +32,7 @@ from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import header_text
 from hashell.tui.table_rows.board import Folds, board_columns, board_rows
 from tests.status.clusters import _op, cluster
-from tests.status.dashboard.test_inactive_resources import dead, with_meta, without
+from tests.status.dashboard.cibs import dead, with_meta, without
 from tests.tui.stage import Stage
 
 NOW = 1_700_000_100.0

@@ -23,21 +23,8 @@ from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import header_text
 from tests.stack.pengine.cibs import cib, clone, entry, group, primitive, ran, state
+from tests.status.dashboard.cibs import NOW, committed
 from tests.tui.stage import Stage
-
-NOW = 1_700_000_000.0
-
-
-def committed(text: str, ago: float = 1.0) -> etree._Element:
-    """Return a probed cluster whose configuration was changed `ago` seconds ago."""
-    root = parse(text)
-    for histories in root.iterfind("status//lrm_resources"):
-        known = [each.get("id") for each in histories]
-        for each in root.iterfind("configuration//primitive"):
-            if (name := each.get("id")) not in known:
-                histories.append(parse(ran(name, "monitor", rc=7)))
-    root.set("cib-last-written", time.strftime("%a %b %d %H:%M:%S %Y", time.localtime(NOW - ago)))
-    return root
 
 
 def seen(root: etree._Element, *fencing: FencingEvent) -> Board:

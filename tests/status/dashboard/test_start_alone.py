@@ -20,7 +20,7 @@ from hashell.status.listing.display import Display
 from hashell.status.live.event_detection import problem_identity
 from hashell.status.membership.absent_nodes import Absence, Membership
 from hashell.status.membership.start_alone import StartAloneView, assess_start_alone
-from tests.model.test_start_alone import HOLDER, build_cib
+from tests.model.two_nodes import HOLDER, build_cib
 
 
 def assess(mode: str, record: SurvivorRecord, *, is_waiting: bool = True, cause: str = "", **state) -> StartAloneView:

@@ -12,7 +12,7 @@ from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.live.snapshot_reader import Reader
 from tests.benchmarks.monitor import big_cluster, flip
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import with_meta
+from tests.status.dashboard.cibs import with_meta
 
 NOW = 1_700_000_100.0
 

@@ -12,8 +12,8 @@ from hashell.status.membership.advice import advice
 from hashell.status.membership.lease_view import LeaseView
 from hashell.status.membership.peer_diagnosis import diagnose
 from hashell.status.membership.ring_status import LinkView, view
+from tests.status.membership.samples import CONF
 
-CONF = "totem {\n crypto_hash: sha256\n}\nnodelist {\n node {\n name: b\n nodeid: 2\n ring0_addr: 192.0.2.2\n }\n}\n"
 NODES = {"nodelist.node.0.nodeid": 1, "nodelist.node.1.nodeid": 2, "runtime.members.1.status": "joined"}
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hashell.status.membership.lease_view import LeaseView
-from tests.model.fencing_lease_policy.test_coverage import cib
+from tests.model.fencing_lease_policy.cibs import cib
+from tests.status.membership.samples import VAGUE
 
-VAGUE = "fencing is off, something is in maintenance, or an option is against it"
 OTHER = "a lease needs 3 nodes"
 
 

@@ -13,7 +13,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.membership import peer_diagnosis, queries
 from hashell.status.membership.absent_nodes import Absence, Membership
-from tests.status.membership.test_absent_nodes import CONF
+from tests.status.membership.samples import CONF
 
 SPLIT = Membership((Absence("b"),))
 JOINED, STILL_SPLIT = Mock(membership=Membership()), Mock(membership=SPLIT)

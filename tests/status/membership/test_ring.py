@@ -10,28 +10,10 @@ from lxml import etree
 from hashell.stack.membership.stalls import TICK
 from hashell.status.membership import output_formats
 from hashell.status.membership.advice import advice
-from hashell.status.membership.ring_status import LinkView, RingView, view
+from hashell.status.membership.ring_status import LinkView, view
 from hashell.status.membership.token_proposal import propose
+from tests.status.membership.samples import CONFIG, FLAT, LINK, late, seen
 
-CONFIG: dict[str, object] = {
-    "totem.transport": "knet",
-    "totem.token": 1000,
-    "runtime.config.totem.token": 1650,
-    **{f"nodelist.node.{n}.nodeid": n + 1 for n in range(3)},
-    **{f"nodelist.node.{n}.name": f"node{n + 1}" for n in range(3)},
-    **{f"runtime.members.{n}.status": "joined" for n in (1, 2, 3)},
-    "runtime.lease.state": "held",
-}
-LINK = "stats.knet.node2.link0."
-STATS: dict[str, object] = {
-    LINK + "connected": 1,
-    LINK + "latency_ave": 400,
-    LINK + "latency_max": 900,
-    LINK + "latency_samples": 100,
-    LINK + "mtu": 1397,
-    LINK + "tx_ping_packets": 100,
-    LINK + "rx_pong_packets": 99,
-}
 STALL = {
     "stats.hashell.stall.count": 2,
     "stats.hashell.stall.longest_ms": 3400,
@@ -39,11 +21,6 @@ STALL = {
     "stats.hashell.stall.since_ms": 20_000,
     "stats.hashell.stall.cause": "others had the processor",
 }
-
-
-def seen(config: dict[str, object] | None = None, connected: bool = True, **stats: object) -> RingView:
-    links = {2: (LinkView(2, 0, "10.0.0.1", "10.0.0.2", connected),)}
-    return view(1, {**CONFIG, **(config or {})}, {**STATS, **stats}, links)
 
 
 def test_healthy_ring_is_reported_as_healthy() -> None:
@@ -100,15 +77,6 @@ def test_a_quiet_ring_keeps_its_token() -> None:
     proposal = propose(seen())
     assert (proposal.token, proposal.effective, proposal.changes) == (1000, 1650, False)
     assert "keep 1000 ms" in output_formats.tune_text(proposal)
-
-
-def late(usual: int, worst: int, minutes: int = 60) -> dict[str, object]:
-    """Return statistics of this node's scheduling latency, given in milliseconds."""
-    own = "stats.hashell.late_"
-    return {f"{own}usual_us": 1000 * usual, f"{own}us": 1000 * worst, f"{own}minutes": minutes}
-
-
-FLAT: dict[str, object] = {"totem.token": 300, "runtime.config.totem.token": 300, "totem.token_coefficient": 0}
 
 
 def test_single_outlier_neither_raises_nor_lowers_the_token() -> None:

@@ -7,8 +7,7 @@ import pytest
 from hashell.lightclass import replace
 from hashell.stack.cloud import AZURE, GOOGLE, Cloud
 from hashell.status.membership.token_proposal import propose
-from tests.status.membership.test_lease_view import VAGUE
-from tests.status.membership.test_ring import FLAT, late, seen
+from tests.status.membership.samples import FLAT, VAGUE, late, seen
 
 
 @pytest.mark.parametrize(

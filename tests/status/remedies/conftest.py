@@ -6,7 +6,7 @@ import pytest
 
 from tests.simulation.cluster import Layout
 from tests.simulation.sites import COLD
-from tests.simulation.test_stalls import start
+from tests.simulation.stall_cases import start
 from tests.status.remedies.incident import Incident
 
 

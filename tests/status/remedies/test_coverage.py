@@ -11,7 +11,6 @@ import pytest
 
 from hashell.model.hints import commands_in
 from hashell.shell.command_traits import classify_command
-from tests.status.remedies import test_following
 from tests.status.remedies.sources import PACKAGE, find_suggestions, list_modules
 
 TESTS = Path(__file__).parents[2]
@@ -88,9 +87,16 @@ def list_changing(module: str, source: str) -> list[str]:
     return [str(each) for each in found if "*" in each.command or not classify_command(each.command.split()).tells]
 
 
+def list_followed() -> list[str]:
+    """Return the suggestions that the simulated tests declare with `@follows`."""
+    tree = ast.parse(Path(__file__).with_name("test_following.py").read_text())
+    calls = (node for node in ast.walk(tree) if isinstance(node, ast.Call) and ast.unparse(node.func) == "follows")
+    return [ast.literal_eval(argument) for call in calls for argument in call.args]
+
+
 def test_every_suggestion_that_changes_something_is_followed() -> None:
     suggested = Counter(each for path in list_modules() for each in list_changing(path.stem, path.read_text()))
-    simulated = [each for test in vars(test_following).values() for each in getattr(test, "follows", ())]
+    simulated = list_followed()
     covered = Counter([*simulated, *(each for each, _ in ELSEWHERE), *NOT_ADVICE])
     assert list(suggested - covered) == [], "add a test to test_following.py"
     assert not covered.keys() - suggested.keys(), "the status no longer suggests these"

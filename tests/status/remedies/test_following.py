@@ -16,20 +16,15 @@ from hashell.status.membership.lease_view import _UNWANTED, LeaseView
 from tests.simulation.cluster_scenario import WITH_REMOTE, WITH_VOTER
 from tests.simulation.daemons.executor import FenceResources
 from tests.simulation.sites import COLD, DATABASE, REMOTE, TICKET, _primitive, combine_workloads
+from tests.simulation.stall_cases import DEPENDENT
 from tests.simulation.stalls import Stalls
-from tests.simulation.test_stalls import DEPENDENT
 from tests.simulation.waivers import Check
 from tests.simulation.watchdogs import WatchdogScenario
 
 
 def follows(*suggestions):
-    """Declare the suggestions of `sources.py` that a test follows."""
-
-    def declare(test):
-        test.follows = suggestions
-        return test
-
-    return declare
+    """Declare the suggestions of `sources.py` that a test follows. `test_coverage.py` reads them."""
+    return lambda test: test
 
 
 def is_job(resource, action, *, recurring=False):

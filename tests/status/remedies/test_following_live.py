@@ -12,7 +12,7 @@ import pytest
 
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.status.membership import queries
-from tests.health.test_unblock import cluster  # noqa: F401
+from tests.health.embedded_cluster import cluster  # noqa: F401
 from tests.support.hashellcommand import Hashell
 from tests.support.patience import wait_until
 

@@ -11,7 +11,7 @@ from hashell.status.membership.lease_view import LeaseView
 from hashell.status.simulation.plan import plan_of
 from hashell.status.simulation.what_if import lose_node
 from hashell.status.why.resources import explain_resource
-from tests.stack.crmd.failover.test_silent_nodes import SlowDevice, lost, with_option
+from tests.stack.crmd.failover.slow_fencing import SlowDevice, lost, with_option
 
 SERVICES = ("ip", "web", "disk", "door")
 LEASE = LeaseView("held", seconds=0.3)

@@ -7,7 +7,7 @@ from lxml import etree
 from hashell.model.values.dates import from_epoch
 from hashell.status.simulation.injections import Injections, parse_injection
 from hashell.status.simulation.simulator import Request, Simulation
-from tests.conformance.test_lease_cases import after_fencing
+from tests.conformance.fencing_order import after_fencing
 
 NOW = from_epoch(1_700_000_000)
 

@@ -9,7 +9,7 @@ from hashell.model.text.xml_format import parse
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.membership.lease_view import LeaseView
 from hashell.status.simulation.what_if import fail_resource, lose_node
-from tests.model.fencing_lease_policy.test_coverage import DISK, HERE, SITE, cib, history
+from tests.model.fencing_lease_policy.cibs import DISK, HERE, SITE, cib, history
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
 from tests.status.clusters import cluster, ring_with_voter

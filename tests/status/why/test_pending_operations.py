@@ -14,7 +14,7 @@ from hashell.status.why.nodes import explain_node
 from hashell.status.why.resources import explain_resource
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.clusters import _op, cluster
-from tests.status.dashboard.test_inactive_resources import without
+from tests.status.dashboard.cibs import without
 
 NOW = 1_700_000_100
 

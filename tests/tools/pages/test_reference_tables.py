@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from tests.model.test_codes import every_diagnostic
+from tests.model.diagnostic_classes import every_diagnostic
 from tests.promises import today
 from tools.pages import errorcodes, metrics
 from tools.pages.markdown import table

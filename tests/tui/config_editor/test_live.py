@@ -22,8 +22,8 @@ from hashell.tui.data_sources.clusters import target_for_source
 from hashell.tui.screens import commit_confirm
 from tests.support.patience import DEADLINE
 from tests.tui.config_editor.desk import said, shown, studio, write
+from tests.tui.embedded_cluster import cib_manager, running
 from tests.tui.stage import press, rows, until
-from tests.tui.test_live import cib_manager, running
 
 pytestmark = pytest.mark.timeout(600)
 

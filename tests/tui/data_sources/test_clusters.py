@@ -8,7 +8,6 @@ import uuid
 import pytest
 from lxml import etree
 
-from hashell.client.cluster import Cluster
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
@@ -22,33 +21,8 @@ from hashell.status.membership.ring_status import RingView
 from hashell.tui.data_sources.clusters import LiveSnapshotSource
 from hashell.tui.table_rows.tabs import fencing_rows
 from tests.status.clusters import cluster
+from tests.tui.data_sources.failing_fencer import FailingFencer, FrozenFencer
 from tests.tui.stage import RING
-
-
-class FrozenFencer(Cluster):
-    """A fake cluster whose fencer does not reply while `frozen` is set."""
-
-    live = True
-    frozen = True
-    ignored = 0
-
-    async def cib(self) -> etree._Element:
-        return cluster()
-
-    async def fencing_history(self, target: str = "") -> list[FencingEvent]:
-        if self.frozen:
-            self.ignored += 1
-            await asyncio.Event().wait()
-        return [FencingEvent("node9", "off", "success", "node1", "node1", "tool", 1700000000)]
-
-    async def _commit(self, old: etree._Element, new: etree._Element) -> None:
-        raise NotImplementedError
-
-    async def _replace(self, new: etree._Element) -> None:
-        raise NotImplementedError
-
-    async def set_ticket(self, ticket: str, values: object) -> None:
-        raise NotImplementedError
 
 
 def fencing(state: str, when: int = 1700000000) -> FencingEvent:
@@ -63,20 +37,6 @@ def unclean() -> etree._Element:
     )
     root.find("configuration/crm_config//nvpair[@name='stonith-enabled']").set("value", "true")
     return root
-
-
-class FailingFencer(FrozenFencer):
-    """A cluster whose fencer gives up without any change of the CIB."""
-
-    def __init__(self, source: LiveSource, root: etree._Element, *events: FencingEvent) -> None:
-        super().__init__(source)
-        self.root, self.events = root, [*events]
-
-    async def cib(self) -> etree._Element:
-        return self.root
-
-    async def fencing_history(self, target: str = "") -> list[FencingEvent]:
-        return self.events
 
 
 @pytest.mark.parametrize(("root", "before"), [(cluster(), [fencing("pending")]), (unclean(), [])])

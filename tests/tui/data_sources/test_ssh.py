@@ -24,8 +24,8 @@ from hashell.tui.data_sources.clusters import parse_target
 from hashell.tui.data_sources.ssh import connect_by_ssh
 from hashell.tui.main import main
 from tests.status.clusters import cluster
+from tests.tui.embedded_cluster import running
 from tests.tui.stage import header, press, rows, until
-from tests.tui.test_live import running
 
 #: Runs the last word, which is the command for the other machine.
 SSH = '#!/bin/sh\nfor word; do :; done\nexec sh -c "$word"\n'

@@ -16,9 +16,9 @@ from hashell.tui.data_sources.clusters import target_for_source
 from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.screens.pick_list import PickList
 from tests.tui.config_editor.desk import said, shown
+from tests.tui.embedded_cluster import running
 from tests.tui.film.frames import Camera, Frame
 from tests.tui.stage import press, rows, until
-from tests.tui.test_live import running
 
 SIZE = (100, 28)
 

@@ -10,7 +10,7 @@ from hashell.client.undo.change import change_between
 from hashell.status.dashboard.board_builder import build_board
 from hashell.tui.table_rows.details import failed_since_change
 from tests.status.clusters import cluster
-from tests.status.dashboard.test_inactive_resources import with_meta
+from tests.status.dashboard.cibs import with_meta
 
 FAILED = 1_700_000_020  #: when the database did
 

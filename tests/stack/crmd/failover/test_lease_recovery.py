@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.model.operation import Operation
 from hashell.stack.crmd.membership.peers import THEIRS
 from hashell.stack.effects import AskCib
-from tests.stack.crmd.failover.test_silent_nodes import SlowDevice, slow_to_put_down
+from tests.stack.crmd.failover.slow_fencing import SlowDevice, slow_to_put_down
 
 TIMES = """<resources><group id="site"><primitive id="web"><operations>
   <op id="start" name="start" interval="0" timeout="4s"/><op id="stop" name="stop" interval="0" timeout="60s"/>

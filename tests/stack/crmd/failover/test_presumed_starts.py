@@ -10,7 +10,7 @@ from hashell.model.cib.document import CallOption
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
-from tests.stack.crmd.failover.test_runner import (
+from tests.stack.crmd.failover.worlds import (
     cluster,
     logged,
     lose,

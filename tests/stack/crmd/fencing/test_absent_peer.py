@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.model.survivor_record import Evidence
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.absent_peer import AbsentPeer
-from tests.model.test_start_alone import build_cib
+from tests.model.two_nodes import build_cib
 
 
 def lose_peer(*, size: int = 2, pair_rings: tuple[str, ...] = ("8",)) -> AbsentPeer:

@@ -11,22 +11,8 @@ import pytest
 from hashell.stack.crmd.membership.peers import PeerTable
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
-from tests.simulation.policy import decide
-from tests.stack.crmd.test_unmet_nodes import FENCE, RESOURCES, fenced
-
-
-def world_of(count: int) -> PerfectWorld:
-    world = PerfectWorld(count, listed=True, scheduler=decide)
-    world.start(*world.machines)
-    world.run_until(world.settled, 60)
-    world.configure("crm_config", FENCE)
-    world.configure("resources", RESOURCES)
-    world.run_until(lambda: world.settled() and bool(world.holders("a")), 60)
-    return world
-
-
-def leader(world: PerfectWorld) -> int:
-    return next(number for number, host in world.hosts.items() if host.core.ctx.is_dc)
+from tests.stack.crmd.fencing.worlds import leader, world_of
+from tests.stack.crmd.unmet_nodes import FENCE, fenced
 
 
 def lose(world: PerfectWorld, *victims: int) -> None:

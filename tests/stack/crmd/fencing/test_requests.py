@@ -13,9 +13,9 @@ from hashell.stack.crmd.controller import Controller
 from hashell.stack.effects import AskCib
 from hashell.status.dashboard.dc_waits import wait_problems
 from tests.simulation.perfect import PerfectWorld
-from tests.stack.crmd.fencing.test_fenced_again import leader, world_of
-from tests.stack.crmd.test_unmet_nodes import fenced
-from tests.stack.crmd.test_wait_reasons import ask_dc, set_options
+from tests.stack.crmd.fencing.worlds import leader, world_of
+from tests.stack.crmd.unmet_nodes import fenced
+from tests.stack.crmd.waits import ask_dc, set_options
 
 
 def test_a_refused_record_is_a_problem_and_causes_no_second_fencing(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,10 +10,9 @@ from lxml import etree
 from hashell.model.wait_reasons import Expiry, WaitReason
 from hashell.stack.crmd.graph.in_flight import FencingRequest
 from tests.simulation.perfect import PerfectWorld
-from tests.stack.crmd.fencing.test_fenced_again import world_of
-from tests.stack.crmd.fencing.test_unfencing import GRAPH
-from tests.stack.crmd.test_unmet_nodes import fenced
-from tests.stack.crmd.test_wait_reasons import ask_dc, set_options
+from tests.stack.crmd.fencing.worlds import GRAPH, world_of
+from tests.stack.crmd.unmet_nodes import fenced
+from tests.stack.crmd.waits import ask_dc, set_options
 
 
 def break_device(world: PerfectWorld, *, has_device: bool = True) -> None:

@@ -10,12 +10,7 @@ from hashell.stack.crmd.effects import AttrdUpdate, RequestFencing
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.graph.transition import unpack
 from hashell.stack.crmd.transition.engine import TransitionEngine
-
-GRAPH = """<transition_graph cluster-delay="60s" stonith-timeout="60s" failed-stop-offset="INFINITY"
- failed-start-offset="INFINITY" transition_id="3"><synapse id="0"><action_set>
-<crm_event id="7" operation="stonith" operation_key="stonith-n2-{0}" on_node="n2" on_node_uuid="2"><attributes
- CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_stonith_action="{0}" CRM_meta_digests_all="u:fence_scsi:1,"
- CRM_meta_digests_secure="u:fence_scsi:2,"/></crm_event></action_set><inputs/></synapse></transition_graph>"""
+from tests.stack.crmd.fencing.worlds import GRAPH
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from hashell.stack.crmd.effects import AttrdUpdate
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_unmet_nodes import FENCE, RESOURCES
+from tests.stack.crmd.unmet_nodes import FENCE, RESOURCES
 
 
 def world_of(count: int) -> PerfectWorld:

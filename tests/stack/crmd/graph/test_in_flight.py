@@ -13,7 +13,7 @@ from hashell.stack.crmd.graph.transition import Action, unpack
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.crmd.transition.engine import RECHECK_TIMER
-from tests.stack.crmd.holds.test_dependent_actions import ONE, R, cluster
+from tests.stack.crmd.holds.cibs import ONE, R, cluster
 
 UUID = "b" * 36
 TIMEOUT = DEFAULT_TIMEOUT_MS / 1000

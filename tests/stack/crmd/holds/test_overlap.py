@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.stack.crmd.graph.transition import Action, Synapse, Transition
 from hashell.stack.crmd.holds.overlap import Conflicts
-from tests.stack.crmd.holds.test_dependent_actions import order, pairs, primitive
+from tests.stack.crmd.holds.cibs import order, pairs, primitive
 
 RESOURCES = (
     f'<group id="g">{primitive("disk")}{primitive("db")}</group>{primitive("free")}{primitive("client")}'

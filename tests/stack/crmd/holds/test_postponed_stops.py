@@ -13,19 +13,7 @@ from hashell.stack.crmd.graph.in_flight import InFlightTable
 from hashell.stack.crmd.graph.transition import unpack
 from hashell.stack.crmd.holds.interlocks import Interlocks
 from tests.simulation.policy import decide
-from tests.stack.crmd.holds.test_dependent_actions import (
-    BESIDE,
-    ONE,
-    PROMOTABLE,
-    R,
-    S,
-    clone,
-    cluster,
-    order,
-    pairs,
-    prefers,
-    primitive,
-)
+from tests.stack.crmd.holds.cibs import BESIDE, ONE, PROMOTABLE, R, S, clone, cluster, order, pairs, prefers, primitive
 
 HOME = prefers("r", "n1")
 

@@ -10,18 +10,8 @@ from hashell.model.fencing_lease_policy.chains import find_reachable
 from hashell.stack.crmd.graph.transition import Transition, unpack
 from hashell.stack.crmd.holds.promotion_guard import find_pending_nodes, find_unsafe_actions, probe_first
 from tests.simulation.policy import decide
-from tests.stack.crmd.holds.test_dependent_actions import (
-    EVERYWHERE,
-    PROMOTABLE,
-    R,
-    clone,
-    cluster,
-    history,
-    order,
-    verdicts,
-)
+from tests.stack.crmd.holds.cibs import ELSEWHERE, EVERYWHERE, PROMOTABLE, R, clone, cluster, history, order, verdicts
 
-ELSEWHERE = '<rsc_location id="best" rsc="all" role="Promoted" node="n2" score="100"/>'
 DEVICE = '<primitive id="power" class="stonith" type="fence_power"/>'
 AWAY = '<rsc_location id="away" rsc="all" node="n1" score="-INFINITY"/>'
 

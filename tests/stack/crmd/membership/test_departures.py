@@ -5,7 +5,7 @@ from lxml import etree
 
 from hashell.stack.crmd.membership.departures import derive_expected
 from hashell.stack.crmd.membership.peers import Peer
-from tests.stack.crmd.test_unmet_nodes import RESOURCES, fenced, world_of
+from tests.stack.crmd.unmet_nodes import RESOURCES, fenced, world_of
 
 
 def build_history(task):

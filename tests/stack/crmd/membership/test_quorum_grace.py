@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.stack.crmd.membership.quorum_grace import QuorumGrace
-from tests.stack.crmd.failover.test_runner import cluster
+from tests.stack.crmd.failover.worlds import cluster
 
 
 @pytest.mark.parametrize(("late", "fenced"), [(1.2, []), (2.5, ["n1"])])

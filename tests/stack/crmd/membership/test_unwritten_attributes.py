@@ -7,7 +7,7 @@ import pytest
 from hashell.stack.crmd.membership import unwritten_attributes
 from hashell.stack.crmd.membership.unwritten_attributes import UnwrittenAttributes
 from tests.simulation.cluster_scenario import configuration
-from tests.simulation.test_switchovers import Stage
+from tests.simulation.switchover_stage import Stage
 
 
 def back_with_the_newest_cib(stage: Stage, mute: float) -> None:

@@ -52,3 +52,35 @@ def state(world: PerfectWorld) -> etree._Element:
 def records(world: PerfectWorld, node: str, resource: str) -> dict[str, tuple[str | None, str | None]]:
     path = f"status/node_state[@uname='{node}']//lrm_resource[@id='{resource}']/lrm_rsc_op"
     return {op.get("id"): (op.get("rc-code"), op.get("op-status")) for op in world.cib.xpath(path)}
+
+
+def ask(world: PerfectWorld, task: str, data: str, node: int = 1) -> list[etree._Element]:
+    """Return the replies that a client on a node gets. n1 is the connection host."""
+    host = world.hosts[node]
+    host.client_replies.clear()
+    text = (
+        f'<message t="crmd" subt="request" crm_sys_from="tool" crm_host_to="n{node}" crm_sys_to="crmd" '
+        f'crm_task="{task}">{data}</message>'
+    )
+    host.do(lambda core: core.client_request("tool", etree.fromstring(text), world.now))
+    world.run(0.01)
+    return host.client_replies
+
+
+RSC_OP = (
+    '<crm_xml><rsc_op transition-key="1:0:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx" on_node="{node}" router_node="n1">'
+    '<primitive id="{resource}" class="ocf" provider="{provider}" type="x"/><attributes/></rsc_op></crm_xml>'
+)
+
+
+def fenced(world: PerfectWorld) -> list[str]:
+    return [name for host in world.hosts.values() for name in host.fencing]
+
+
+def add(world: PerfectWorld, name: str, address: str) -> RemoteMachine:
+    """Configure another remote node, and a resource that must be probed there."""
+    machine = world.remotes.add(name)
+    connection = CONNECTION.replace('"r1', f'"{name}').replace("10.0.0.9", address)
+    service = SERVICE.replace('"d', '"e')
+    world.configure("resources", f"<resources>{connection}{service}</resources>")
+    return machine

@@ -10,20 +10,12 @@ from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.remotes import RemoteMachine
+from tests.stack.crmd.remote.guests import PLACES, RESOURCES
 
 OPTIONS = (
     '<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="true"/>'
     "</cluster_property_set></crm_config>"
 )
-RESOURCES = (
-    '<resources><primitive id="fence" class="stonith" type="fence_dummy"/>'
-    '<primitive id="vm" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="vm-a">'
-    '<nvpair id="vm-r" name="remote-node" value="g1"/></meta_attributes>'
-    '<operations><op id="vm-m" name="monitor" interval="10s"/></operations></primitive>'
-    '<primitive id="d" class="ocf" provider="heartbeat" type="Dummy"><operations>'
-    '<op id="d-m" name="monitor" interval="5s"/></operations></primitive></resources>'
-)
-PLACES = '<constraints><rsc_location id="l1" rsc="d" node="g1" score="100"/></constraints>'
 
 
 def cluster() -> tuple[PerfectWorld, RemoteMachine]:

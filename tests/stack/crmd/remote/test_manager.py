@@ -10,7 +10,17 @@ from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
-from tests.stack.crmd.remote.remotecluster import CONNECTION, OPTIONS, SERVICE, WITHOUT_MONITOR, cluster, records, state
+from tests.stack.crmd.remote.remotecluster import (
+    CONNECTION,
+    OPTIONS,
+    RSC_OP,
+    SERVICE,
+    WITHOUT_MONITOR,
+    ask,
+    cluster,
+    records,
+    state,
+)
 
 
 def fenced(world: PerfectWorld) -> list[str]:
@@ -205,25 +215,6 @@ def test_a_remote_node_that_is_lost_with_the_controller_is_fenced_before_its_ser
     world.start(1)
     world.run_until(lambda: bool(world.holders("d")) or any(host.fencing for host in world.hosts.values()), 120)
     assert not world.holders("d")
-
-
-def ask(world: PerfectWorld, task: str, data: str, node: int = 1) -> list[etree._Element]:
-    """Return the replies that a client on a node gets. n1 is the connection host."""
-    host = world.hosts[node]
-    host.client_replies.clear()
-    text = (
-        f'<message t="crmd" subt="request" crm_sys_from="tool" crm_host_to="n{node}" crm_sys_to="crmd" '
-        f'crm_task="{task}">{data}</message>'
-    )
-    host.do(lambda core: core.client_request("tool", etree.fromstring(text), world.now))
-    world.run(0.01)
-    return host.client_replies
-
-
-RSC_OP = (
-    '<crm_xml><rsc_op transition-key="1:0:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx" on_node="{node}" router_node="n1">'
-    '<primitive id="{resource}" class="ocf" provider="{provider}" type="x"/><attributes/></rsc_op></crm_xml>'
-)
 
 
 def test_a_service_on_a_remote_node_is_cleaned_up() -> None:

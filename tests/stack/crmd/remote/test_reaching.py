@@ -11,20 +11,7 @@ from lxml import etree
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.remotes import RemoteMachine
-from tests.stack.crmd.remote.remotecluster import CONNECTION, DEVICE, OPTIONS, SERVICE, cluster
-
-
-def fenced(world: PerfectWorld) -> list[str]:
-    return [name for host in world.hosts.values() for name in host.fencing]
-
-
-def add(world: PerfectWorld, name: str, address: str) -> RemoteMachine:
-    """Configure another remote node, and a resource that must be probed there."""
-    machine = world.remotes.add(name)
-    connection = CONNECTION.replace('"r1', f'"{name}').replace("10.0.0.9", address)
-    service = SERVICE.replace('"d', '"e')
-    world.configure("resources", f"<resources>{connection}{service}</resources>")
-    return machine
+from tests.stack.crmd.remote.remotecluster import DEVICE, OPTIONS, SERVICE, add, cluster, fenced
 
 
 @pytest.mark.parametrize("trouble", ["its key is another", ""])

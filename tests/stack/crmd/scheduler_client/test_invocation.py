@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.stack.crmd.fencing.test_fenced_again import world_of
-from tests.stack.crmd.test_wait_reasons import set_options
+from tests.stack.crmd.fencing.worlds import world_of
+from tests.stack.crmd.waits import set_options
 
 
 def test_fencing_that_ends_while_the_dc_reads_the_cib_is_not_repeated(monkeypatch: pytest.MonkeyPatch) -> None:

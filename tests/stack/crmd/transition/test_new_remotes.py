@@ -9,9 +9,8 @@ import pytest
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.remotes import RemoteMachine
-from tests.stack.crmd.remote.remotecluster import CONNECTION, DEVICE, PLACES, SERVICE
-from tests.stack.crmd.remote.test_reaching import fenced
-from tests.stack.crmd.transition.test_connection_rounds import _NOT_FATAL, _RECONNECTING, _ROUND, _find_dc
+from tests.stack.crmd.remote.remotecluster import CONNECTION, DEVICE, PLACES, SERVICE, fenced
+from tests.stack.crmd.transition.connection_rounds import NOT_FATAL, RECONNECTING, ROUND, find_dc
 
 _OLD = SERVICE.replace('"d', '"old')
 _STICKY = (
@@ -22,7 +21,7 @@ _STICKY = (
 _REFUSALS = pytest.mark.parametrize("at_once", [True, False], ids=["wrong_key", "closed_port"])
 _SETTINGS = pytest.mark.parametrize(
     ("options", "connection"),
-    [({}, CONNECTION), (_NOT_FATAL, CONNECTION), ({}, _RECONNECTING), ({"stonith-enabled": "false"}, CONNECTION)],
+    [({}, CONNECTION), (NOT_FATAL, CONNECTION), ({}, RECONNECTING), ({"stonith-enabled": "false"}, CONNECTION)],
     ids=["default", "not_fatal", "reconnect_interval", "no_fencing"],
 )
 
@@ -73,7 +72,7 @@ def test_resource_stays_on_a_new_node_that_only_a_later_member_reaches(
 ) -> None:
     world = _start_cluster(options)
     remote, refused = _add_node(world, {admitted}, at_once, connection)
-    world.run(_ROUND)
+    world.run(ROUND)
     assert refused[0] == "n1" and list(remote.links) == [admitted]
     assert "d" in remote.active and not _count_operations(world, "d_start_0") and not fenced(world)
 
@@ -85,10 +84,10 @@ def test_resource_starts_without_fencing_once_every_member_was_refused(
 ) -> None:
     world = _start_cluster(options)
     _, refused = _add_node(world, (), at_once, connection)
-    world.run_until(lambda: bool(world.holders("d")), _ROUND)
+    world.run_until(lambda: bool(world.holders("d")), ROUND)
     assert set(refused) == {"n1", "n2", "n3"}
     assert not _count_operations(world, "old_stop_0")
-    world.run(10 if at_once else _ROUND)
+    world.run(10 if at_once else ROUND)
     assert not fenced(world)
 
 
@@ -96,11 +95,11 @@ def test_resource_starts_without_fencing_once_every_member_was_refused(
 @pytest.mark.parametrize("admitted", [{"n2"}, {"n3"}, set()], ids=["n2", "n3", "all_refused"])
 def test_new_dc_lets_the_remaining_members_try(admitted: set[str], at_once: bool) -> None:
     world = _start_cluster({}, members=4)
-    former = _find_dc(world).ctx.node_id
+    former = find_dc(world).ctx.node_id
     remote, refused = _add_node(world, admitted, at_once)
-    world.run_until(lambda: bool(world.cib.xpath("//lrm_rsc_op[@id='r1_last_failure_0']")), _ROUND)
+    world.run_until(lambda: bool(world.cib.xpath("//lrm_rsc_op[@id='r1_last_failure_0']")), ROUND)
     world.crash(former)
-    world.run_until(lambda: bool(remote.links or world.holders("d")), 2 * _ROUND)
+    world.run_until(lambda: bool(remote.links or world.holders("d")), 2 * ROUND)
     if admitted:
         world.run(30)
         assert "d" in remote.active and not _count_operations(world, "d_start_0") and "r1" not in fenced(world)
@@ -131,7 +130,7 @@ def test_running_resource_recovers_while_the_members_try(resources: str, id: str
 def test_resource_of_a_lost_member_fails_over_while_the_members_try() -> None:
     world = _start_cluster({})
     (holder,) = world.holders("old")
-    assert holder != _find_dc(world).ctx.node_id
+    assert holder != find_dc(world).ctx.node_id
     _add_node(world, (), at_once=False)
     world.run(8)
     world.crash(holder)
@@ -142,5 +141,5 @@ def test_resource_of_a_lost_member_fails_over_while_the_members_try() -> None:
 def test_new_member_of_a_running_group_waits_for_its_probe() -> None:
     world = _start_cluster({}, f'<group id="g">{_OLD}</group>')
     remote, _ = _add_node(world, {"n2"}, at_once=False, service=f'<group id="g">{SERVICE}</group>')
-    world.run_until(lambda: bool(remote.links), _ROUND)
+    world.run_until(lambda: bool(remote.links), ROUND)
     assert not _count_operations(world, "d_start_0") and not _count_operations(world, "old_stop_0")

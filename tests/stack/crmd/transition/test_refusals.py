@@ -9,7 +9,7 @@ from hashell.stack.crmd.state_tables import State
 from hashell.status.dashboard.dc_waits import wait_notices, wait_problems
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_wait_reasons import DUMMY, ask_dc, set_options
+from tests.stack.crmd.waits import DUMMY, ask_dc, set_options
 
 
 def list_refusals(world: PerfectWorld) -> list[Wait]:

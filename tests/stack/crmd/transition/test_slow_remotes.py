@@ -7,10 +7,8 @@ from lxml import etree
 
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
-from tests.stack.crmd.remote.remotecluster import OPTIONS, SERVICE, cluster, records
-from tests.stack.crmd.remote.test_guests import PLACES, RESOURCES
-from tests.stack.crmd.remote.test_manager import RSC_OP, ask
-from tests.stack.crmd.remote.test_reaching import add, fenced
+from tests.stack.crmd.remote.guests import PLACES, RESOURCES
+from tests.stack.crmd.remote.remotecluster import OPTIONS, RSC_OP, SERVICE, add, ask, cluster, fenced, records
 
 _NEW = "<resources>" + SERVICE.replace('"d', '"f') + "</resources>"
 

@@ -19,9 +19,9 @@ from hashell.stack.wire.ipc import listener, quotas
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.quotas import UNPRIVILEGED_LIMITS, UserQuotas
 from hashell.stack.wire.ipc.server import IpcServer
-from tests.stack.wire.ipc.test_server import DEADLINE, answer, message
+from tests.stack.wire.ipc.echo import answer, message
 from tests.stack.wire.strangers import knock
-from tests.support.patience import until
+from tests.support.patience import DEADLINE, until
 
 
 class House:

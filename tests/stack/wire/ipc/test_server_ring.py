@@ -25,8 +25,8 @@ from hashell.stack.wire.ipc import server_ring as ringserver
 from hashell.stack.wire.ipc.client import IpcClient
 from hashell.stack.wire.ipc.client_ring import Ring, RingError
 from hashell.stack.wire.ipc.server_ring import ServerRing
-from tests.stack.wire.ipc.test_server import DEADLINE, EchoServer, answer, message
-from tests.support.patience import until
+from tests.stack.wire.ipc.echo import EchoServer, answer, message
+from tests.support.patience import DEADLINE, until
 
 pytestmark = pytest.mark.skipif(not ringserver.usable(), reason="no shared memory rings here")
 

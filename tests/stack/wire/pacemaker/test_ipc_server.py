@@ -22,7 +22,8 @@ from hashell.stack.wire.ipc.quotas import UserQuotas
 from hashell.stack.wire.pacemaker import frame as pcmkframe
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.pacemaker.ipc_server import Client, PacemakerServer, Request
-from tests.stack.wire.ipc.test_server import message
+from tests.stack.wire.ipc.echo import message
+from tests.stack.wire.pacemaker.fake_daemon import Daemon
 from tests.support.patience import DEADLINE, until
 
 
@@ -72,28 +73,6 @@ def test_decompression_bomb_is_refused_without_unpacking_it():
     data = pcmkframe.HEADER.pack(1, 40 + len(packed), 0, 100, len(packed), 1, 1) + packed
     with pytest.raises(pcmkframe.FrameError, match="101 bytes instead of 100"):
         pcmkframe.decode(data)
-
-
-class Daemon:
-    def __init__(self, service: str = "crmd") -> None:
-        self.settings = NodeSettings(ipc_prefix=f"t{uuid.uuid4().hex[:6]}-", user="", embedded=True)
-        self.requests: list[Request] = []
-        self.closed: list[Client] = []
-        self.server = PacemakerServer(self.settings, service, on_request=self.request, on_close=self.closed.append)
-
-    def request(self, client: Client, request: Request) -> None:
-        self.requests.append(request)
-        tag = request.element.tag
-        if tag == "quiet":
-            return
-        if tag == "acked":
-            client.ack(request, 112, ipc_protocol_version="7")
-            client.event(etree.Element("reply", to=request.element.get("n") or ""))
-        elif tag == "big":
-            client.respond(request, etree.Element("big", text="ä" * 300_000))
-        else:
-            client.respond(request, etree.Element("echo", text=request.element.get("text") or ""))
-            client.respond(request, etree.Element("second"))
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ from hashell.stack.wire.pacemaker.frame import (
 )
 from hashell.stack.wire.pacemaker.ipc_server import PacemakerServer
 from hashell.stack.wire.pacemaker.multipart import PART_SIZE, Reassembler, split
-from tests.stack.wire.pacemaker.test_ipc_server import Daemon
+from tests.stack.wire.pacemaker.fake_daemon import Daemon
 from tests.support.patience import DEADLINE, until
 
 LONG = "".join(f"ä{number}" for number in range(200_000))

@@ -1,0 +1,42 @@
+"""A simulated database that is driven by the lines of a scenario."""
+
+from __future__ import annotations
+
+from hashell.model.replica_list import read_lists
+from tests.simulation.scenario_files import build_scenario, read_script
+from tests.simulation.sites import REPLICATED
+
+
+class Run:
+    """A cluster with the database, whose primary is on n1."""
+
+    def __init__(self, path, settings):
+        self._path = path
+        self.scenario = build_scenario(self._read(f"set site=combined workload=database token=300 {settings}").settings)
+        self.cluster = self.scenario.cluster
+        self.scenario.begin()
+        self.perform("operation move subject=database node=n1 wait=20", "operation clear subject=database node=n1")
+        assert self.wait_for_primary("n1")
+
+    def _read(self, text):
+        self._path.write_text(text)
+        return read_script(self._path)
+
+    def perform(self, *lines):
+        for step in self._read("\n".join([str(self.scenario.script).splitlines()[0], *lines])).steps:
+            self.scenario.perform(step)
+
+    def wait_for_primary(self, name, seconds=60.0):
+        replica = self.cluster.nodes[int(name[1:])].machine.replica
+        return self.cluster.net.run_until(lambda: replica.is_writable and self.cluster.writer.is_served, seconds)
+
+    def read_cib(self, name):
+        return self.cluster.nodes[int(name[1:])].processes["cib"].core.document
+
+    def read_list(self, name):
+        return read_lists(self.read_cib(name)).get(REPLICATED)
+
+    def strand_n2(self):
+        """Let n1 write alone and lose it for good. Then start the replica on n2 again."""
+        self.perform("operation standby subject=n2 wait=15", "fault dead_host node=n1 wait=15")
+        self.perform("operation online subject=n2 through=n2 wait=5")

@@ -17,7 +17,7 @@ import pytest
 
 from hashell.deploy.host_setup import latency
 from hashell.health import probe_script
-from hashell.status.history import collector
+from hashell.history import collector
 
 SCRIPTS = {
     "collector": Path(collector.__file__).read_text(),

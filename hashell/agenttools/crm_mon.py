@@ -21,11 +21,11 @@ from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.misreadings import exact_milliseconds
+from hashell.overview.crm_mon.facts import Facts, facts_of, gather
+from hashell.overview.crm_mon.filters import add_filter_options, filtered_report, select_sections
+from hashell.overview.crm_mon.options import add_options, display_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.pacemaker.unix_accounts import may_act_as
-from hashell.status.crm_mon.facts import Facts, facts_of, gather
-from hashell.status.crm_mon.filters import add_filter_options, filtered_report, select_sections
-from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.listing.display import Display
 
 _SCREEN_INTERVAL = "2s"

@@ -91,7 +91,7 @@ class Output:
             add_document(self.root, tag, document)
 
     def _print_xml(self) -> None:
-        from hashell.status.crm_mon.xml_report import API_VERSION
+        from hashell.overview.crm_mon.xml_report import API_VERSION
 
         self.root.set("api-version", API_VERSION)
         self.root.set("request", shlex.join(self._command))

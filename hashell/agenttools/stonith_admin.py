@@ -22,11 +22,11 @@ from hashell.client.sources import LiveSource
 from hashell.model.exit_codes import ExitCode
 from hashell.model.options.fencing import is_fencer_option
 from hashell.model.result_codes import ExecStatus
+from hashell.overview.crm_mon.fencing import describe_event, fence_event
 from hashell.settings import NodeSettings
 from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption
-from hashell.status.crm_mon.fencing import describe_event, fence_event
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.queries import connected
 

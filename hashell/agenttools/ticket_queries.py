@@ -13,8 +13,8 @@ from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import clamp_epoch, integer
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.crm_mon.xml_report import add_tickets
+from hashell.overview.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.xml_report import add_tickets
 from hashell.status.listing.display import Display
 from hashell.status.listing.failures import format_ctime
 

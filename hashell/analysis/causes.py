@@ -13,17 +13,17 @@ from hashell.analysis.incidents import Incident, Kind, Trigger
 from hashell.analysis.remedies import translate_advice, translate_command
 from hashell.analysis.replay import compare_input, load_input
 from hashell.analysis.timeline import Evidence, Observation, Operation, Timeline
+from hashell.history.evidence import Severity, Window, read_message
+from hashell.history.log_clues import Reason, Sign, classify_reason
+from hashell.history.log_parser import LogLine
+from hashell.history.membership_changes import name_requester, read_fenced, read_joined
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.survivor_record import START_ALONE_CLIENT
-from hashell.status.history.evidence import Severity, Window, read_message
-from hashell.status.history.log_clues import Reason, Sign, classify_reason
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import name_requester, read_fenced, read_joined
-from hashell.status.simulation.impact import format_name_list
-from hashell.status.why import build_explanation
-from hashell.status.why.explanation import LAST_RESORT, walk
+from hashell.prediction.impact import format_name_list
+from hashell.why import build_explanation
+from hashell.why.explanation import LAST_RESORT, walk
 
 _SLACK = 3.0  # seconds by which the order of two nodes' lines is uncertain
 _UNKNOWN_TIMEOUT = 60.0  # assumed for the token or an operation, if the report does not reveal it

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from hashell.analysis.timeline import Timeline
+from hashell.history.log_clues import Sign
+from hashell.history.log_parser import LogLine
+from hashell.history.membership_changes import FORMING_SECONDS, read_ring
 from hashell.model.events import EventId
-from hashell.status.history.log_clues import Sign
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import FORMING_SECONDS, read_ring
 
 _SAME = 10.0  # seconds within which several lines report one departure
 _LONGEST_SHUTDOWN = 1200.0  # seconds; the default of shutdown-escalation

@@ -20,16 +20,16 @@ from hashell.analysis.replay import compare_input, prepare_cib
 from hashell.analysis.timeline import Evidence, Timeline, convert_time
 from hashell.analysis.triggers import find_triggers
 from hashell.health.results import Check, State
+from hashell.history.evidence import Severity, read_message
+from hashell.history.log_clues import Sign
+from hashell.history.log_parser import LogLine
+from hashell.history.report_layout import Report, read_property
 from hashell.model.events import EventId
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.secrets import list_secret_values, redact_log_line
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.scalars import integer
-from hashell.status.history.evidence import Severity, read_message
-from hashell.status.history.log_clues import Sign
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.report_layout import Report, read_property
-from hashell.status.simulation.impact import format_name_list
+from hashell.prediction.impact import format_name_list
 from hashell.status.time_formats import format_span
 
 Document = dict[str, Any]

@@ -12,16 +12,16 @@ from lxml import etree
 from hashell.analysis.departures import find_departures
 from hashell.analysis.incidents import Incident
 from hashell.analysis.timeline import Evidence, Timeline
+from hashell.history.evidence import Message, Severity, read_message
+from hashell.history.log_clues import Sign, recognize_clue
+from hashell.history.log_parser import LogLine
+from hashell.history.membership_changes import FORMING_SECONDS
+from hashell.history.report_layout import has_status
 from hashell.model.events import EventId
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board import ResourceView
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.history.evidence import Message, Severity, read_message
-from hashell.status.history.log_clues import Sign, recognize_clue
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import FORMING_SECONDS
-from hashell.status.history.report_layout import has_status
 
 _STARTING = 60.0  # seconds around a node's start or stop in which warnings are normal
 _STOPS = (Sign.CLUSTER_STOP, Sign.NODE_SHUTDOWN)

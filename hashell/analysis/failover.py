@@ -9,8 +9,7 @@ from dataclasses import dataclass
 
 from hashell.analysis.incidents import Incident, Kind, Outage, find_incidents
 from hashell.analysis.timeline import Excerpt, Timeline
-from hashell.model.events import Event, EventId
-from hashell.status.history.failover_steps import (
+from hashell.history.failover_steps import (
     FENCING_STAGES,
     NAME_SEPARATOR,
     SERVING_STAGES,
@@ -19,18 +18,12 @@ from hashell.status.history.failover_steps import (
     Step,
     read_steps,
 )
-from hashell.status.history.history_files import Records
-from hashell.status.history.log_parser import LogLine, SampledClock
-from hashell.status.history.membership_changes import (
-    LONGEST_FAILOVER,
-    Ring,
-    find_rings,
-    read_fenced,
-    read_joined,
-    slice_lines,
-)
-from hashell.status.history.names import Names
-from hashell.status.history.report_layout import Report
+from hashell.history.history_files import Records
+from hashell.history.log_parser import LogLine, SampledClock
+from hashell.history.membership_changes import LONGEST_FAILOVER, Ring, find_rings, read_fenced, read_joined, slice_lines
+from hashell.history.names import Names
+from hashell.history.report_layout import Report
+from hashell.model.events import Event, EventId
 
 _REACTION = 20.0  # seconds from a failure to the fencing request that it causes
 

@@ -10,9 +10,9 @@ from hashell.analysis.failover import Failover
 from hashell.analysis.incidents import Outage
 from hashell.analysis.timeline import convert_time
 from hashell.grammar.constraint_text.pieces import join_with_and
+from hashell.history.failover_steps import NAME_SEPARATOR, RING, Stage, Step, describe_holds, list_holds
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.recent_fencing import describe_failure
-from hashell.status.history.failover_steps import NAME_SEPARATOR, RING, Stage, Step, describe_holds, list_holds
 
 _WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
 # The steps that only a DC takes.

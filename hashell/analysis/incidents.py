@@ -16,13 +16,9 @@ from typing import NamedTuple
 from hashell.analysis.departures import find_departures
 from hashell.analysis.replay import compare_input
 from hashell.analysis.timeline import Evidence, Operation, Timeline
-from hashell.model.events import EventId
-from hashell.model.result_codes import OcfCode
-from hashell.model.values.ids import base_name
-from hashell.model.values.scalars import integer
-from hashell.status.history.log_clues import ScheduledAction, Sign, is_from_stack
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.membership_changes import (
+from hashell.history.log_clues import ScheduledAction, Sign, is_from_stack
+from hashell.history.log_parser import LogLine
+from hashell.history.membership_changes import (
     CLOCK_TOLERANCE,
     FORMING_SECONDS,
     LONGEST_FAILOVER,
@@ -33,7 +29,11 @@ from hashell.status.history.membership_changes import (
     read_fenced,
     read_joined,
 )
-from hashell.status.history.report_layout import read_cib, read_property
+from hashell.history.report_layout import read_cib, read_property
+from hashell.model.events import EventId
+from hashell.model.result_codes import OcfCode
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import integer
 
 _SETTLING = 60.0  # seconds that a recovery is assumed to last if the DC's log is missing
 _SAME = 10.0  # seconds within which several lines report one event

@@ -9,8 +9,11 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.analysis.timeline import Timeline
+from hashell.history import log_clues
+from hashell.history.report_layout import SavedInput, read_cib
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
+from hashell.prediction.summary import NodeAction, node_actions
 from hashell.stack.pengine import (
     effective_now,
     new_working_set,
@@ -21,9 +24,6 @@ from hashell.stack.pengine import (
     unpack_cluster,
     upgrade,
 )
-from hashell.status.history import log_clues
-from hashell.status.history.report_layout import SavedInput, read_cib
-from hashell.status.simulation.summary import NodeAction, node_actions
 from hashell.status.time_formats import host_moment
 
 _MASK = re.compile(r"\*{4,}")

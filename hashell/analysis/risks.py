@@ -21,14 +21,14 @@ from hashell.grammar.editable_cib import Cib
 from hashell.health import cib_checks, fencing, node_loss
 from hashell.health.context import Context, Scope
 from hashell.health.results import CIB, Check, State, conclude
+from hashell.history.log_clues import Sign
+from hashell.history.report_layout import Report, has_status
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.ring_timing import RingTiming
 from hashell.model.timing_checks import NodeTiming, find_hazards, read_settings
 from hashell.model.values.durations import milliseconds
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.watchdog.sbd_config import Variables
-from hashell.status.history.log_clues import Sign
-from hashell.status.history.report_layout import Report, has_status
 
 NOT_CHECKED = "agents, fence devices, sbd disks, mounts and networks"
 _SBD_WATCHDOG_MS = 5000  # sbd's default

@@ -18,21 +18,21 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell import lightclass
+from hashell.history import log_clues
+from hashell.history.evidence import LOOKBACK, Window, find_usual, list_words, select_evidence
+from hashell.history.legacy_logs import judge_result, read_result
+from hashell.history.log_clues import Reason, Sign, classify_reason
+from hashell.history.log_files import MOST_LINES, build_size_error
+from hashell.history.log_parser import LogLine, SampledClock, merge_logs, read_numbered_lines, split_line
+from hashell.history.membership_changes import CLOCK_TOLERANCE, LONGEST_FAILOVER, read_ring, slice_lines
+from hashell.history.names import Names
+from hashell.history.report_layout import Report, SavedInput, read_cib
 from hashell.model.events import EventId
 from hashell.model.operation import effective_rc
 from hashell.model.operation.history import read_expected_rc
 from hashell.model.result_codes import ExecStatus, OcfCode, describe_agent_result, describe_failed_result
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import clamp_epoch, integer, integer_of
-from hashell.status.history import log_clues
-from hashell.status.history.evidence import LOOKBACK, Window, find_usual, list_words, select_evidence
-from hashell.status.history.legacy_logs import judge_result, read_result
-from hashell.status.history.log_clues import Reason, Sign, classify_reason
-from hashell.status.history.log_files import MOST_LINES, build_size_error
-from hashell.status.history.log_parser import LogLine, SampledClock, merge_logs, read_numbered_lines, split_line
-from hashell.status.history.membership_changes import CLOCK_TOLERANCE, LONGEST_FAILOVER, read_ring, slice_lines
-from hashell.status.history.names import Names
-from hashell.status.history.report_layout import Report, SavedInput, read_cib
 
 _ALWAYS = (0.0, math.inf)
 _MARGIN = 1800.0  # seconds that are read beyond a chosen period

@@ -9,10 +9,10 @@ from lxml import etree
 
 from hashell.analysis.incidents import Incident
 from hashell.analysis.timeline import Evidence, Timeline
+from hashell.history.log_clues import Sign
+from hashell.history.report_layout import read_cib
 from hashell.model.events import EventId
 from hashell.model.secrets import is_secret
-from hashell.status.history.log_clues import Sign
-from hashell.status.history.report_layout import read_cib
 
 _REACTION = 60.0  # seconds from a change to its transition, allowing for the dampening of attributes
 _MOST = 3

@@ -31,10 +31,10 @@ from hashell.operations.proposal import TextRequest, propose
 from hashell.operations.results import ACTIONS, DISRUPTIONS, Change, Plan, Step
 from hashell.operations.runner import Runner
 from hashell.operations.steps import join_transitions, predict_steps
+from hashell.prediction.impact import format_name_list
+from hashell.prediction.outages import predict_outage
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.impact import format_name_list
-from hashell.status.simulation.outages import predict_outage
-from hashell.status.simulation.resulting_cib import cib_after_transition
 
 #: The node attribute that each action sets or deletes.
 _NODE_ATTRIBUTES = {

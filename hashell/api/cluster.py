@@ -25,10 +25,10 @@ from hashell.operations.context import Context
 from hashell.operations.conversion import convert_board, convert_event, convert_explanation, convert_report
 from hashell.operations.proposal import TextRequest, propose
 from hashell.operations.results import Configuration, Event, Explanation, Health, Plan, Result, Status
+from hashell.overview.live.event_detection import events_between
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.event_detection import events_between
-from hashell.status.live.snapshot_reader import Reader
 
 #: Statements in the crm language, or several such texts by file name.
 Text = str | Mapping[str, str]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from hashell.model.replica_state import Replica
     from hashell.model.votes import Votes
-    from hashell.status.crm_mon.facts import Facts
+    from hashell.overview.crm_mon.facts import Facts
     from hashell.status.membership.ring_status import RingView
 
 PREFIX = "ha_cluster_"

@@ -17,7 +17,7 @@ from hashell.exporter.cluster_metrics import PREFIX, corosync_families, pacemake
 from hashell.exporter.programs import find_program
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
-from hashell.status.crm_mon.facts import gather
+from hashell.overview.crm_mon.facts import gather
 from hashell.status.listing.display import Display
 from hashell.status.membership.status_collector import read_ring
 

@@ -14,16 +14,16 @@ from hashell.health.results import Check
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
+from hashell.overview.diagnosis import with_diagnoses
+from hashell.overview.live.snapshot_reader import read_current_status
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.allowed_nodes import find_eligible_nodes, list_colocations
 from hashell.status.dashboard.board_builder import read_board, read_full_status
-from hashell.status.diagnosis import with_diagnoses
-from hashell.status.live.snapshot_reader import read_current_status
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.status_collector import read_ring
-from hashell.status.why.advice import Adviser
-from hashell.status.why.resources import CauseTracer
+from hashell.why.advice import Adviser
+from hashell.why.resources import CauseTracer
 
 _HOST_TIMEOUT = 15.0
 

@@ -15,9 +15,9 @@ from hashell.model.hints import Advice
 from hashell.model.replica_list import find_current_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
+from hashell.prediction.fault_tolerance import PROMOTED, SELF_FENCING, FaultSimulator, Outcome, with_bans
 from hashell.stack.pengine import Resource, Variant
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.simulation.fault_tolerance import PROMOTED, SELF_FENCING, FaultSimulator, Outcome, with_bans
 
 _ID = "failover"
 #: Seconds after which no further node is simulated.

@@ -15,9 +15,9 @@ from hashell.health.host_checks import inspect_hosts
 from hashell.health.results import Check, State
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.ids import base_name
+from hashell.prediction.cleanup import members
 from hashell.status.membership.advice import list_link_faults, list_stalls
 from hashell.status.membership.peer_views import add_peer_views
-from hashell.status.simulation.cleanup import members
 
 #: Seconds for each command on a host. A user is waiting, and a host that does not answer is reported as not inspected.
 _TIMEOUT = 5.0

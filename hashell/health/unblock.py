@@ -23,6 +23,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.survivor_record import Mode
 from hashell.model.values.durations import milliseconds
+from hashell.prediction.plan import plan_of
 from hashell.settings import NodeSettings
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board, read_node_state
@@ -37,7 +38,6 @@ from hashell.status.membership.queries import (
     voters_of,
 )
 from hashell.status.membership.start_alone import StartAloneView, assess_start_alone
-from hashell.status.simulation.plan import plan_of
 
 _TIMEOUT = 120.0
 _SSH_TIMEOUT = 15.0

@@ -244,7 +244,7 @@ def _set_maintenance(cib: Cib, action: Action) -> None:
 
 def _predict_cleanup(cib: _Element, action: Action) -> _Element:
     from hashell.client.resource_history import select_duplicates
-    from hashell.status.simulation.cleanup import without_failures
+    from hashell.prediction.cleanup import without_failures
 
     cleaned = without_failures(cib, action.subject, action.argument)
     for record in select_duplicates(cib, action.subject, action.argument) if action.verb == "cleanup" else ():
@@ -259,7 +259,7 @@ def _predict_restart(cib: _Element, action: Action) -> _Element:
 
 
 def _predict_down(cib: _Element, action: Action) -> _Element:
-    from hashell.status.simulation.recorder import as_if_down
+    from hashell.prediction.recorder import as_if_down
 
     return as_if_down(cib, [action.subject])
 

@@ -132,7 +132,7 @@ class Context(ABC):
 
     def board_with_membership(self) -> Board:
         """Return the complete status, from the CIB and the daemons' state. Raises HashellError."""
-        from hashell.status.live.snapshot_reader import read_current_status
+        from hashell.overview.live.snapshot_reader import read_current_status
 
         return self.connection.result_of(read_current_status(self.cluster()))
 

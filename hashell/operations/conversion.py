@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from hashell.model.events import Event
     from hashell.status.dashboard.board import Board
     from hashell.status.dashboard.problem import Problem
-    from hashell.status.why.explanation import Cause, Explanation
+    from hashell.why.explanation import Cause, Explanation
 
 
 def convert_diagnostics(diagnostics: Iterable[Diagnostic]) -> tuple[results.Message, ...]:

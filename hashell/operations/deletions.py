@@ -75,8 +75,8 @@ def list_unprobed(cib: _Element, deleted: Sequence[str]) -> list[str]:
     cib = _with_members_joined(cib)
     if cib.find("status/node_state[@join='member']") is None:
         return []
+    from hashell.prediction.plan import schedule_cib
     from hashell.status.dashboard.inactive_resources import list_lineage
-    from hashell.status.simulation.plan import schedule_cib
 
     try:
         actions = schedule_cib(cib).working_set.actions
@@ -127,8 +127,8 @@ def plan_stops(before: _Element, after: _Element) -> Stops:
     has_history = before.find("status/node_state/lrm") is not None
     if not deleted or not has_history or not CibQuery(after).is_enabled("stop-orphan-resources"):
         return Stops([], [])
+    from hashell.prediction.resulting_cib import cib_after_transition
     from hashell.status.dashboard.board_builder import build_board
-    from hashell.status.simulation.resulting_cib import cib_after_transition
 
     def select_running(cib: _Element, names: Sequence[str]) -> list[str]:
         running = {base_name(view.id) for view in build_board(cib).resources if view.nodes and not view.lost}
@@ -144,8 +144,8 @@ def plan_stops(before: _Element, after: _Element) -> Stops:
 
 def predict_stopped(stopping: _Element, names: Sequence[str]) -> _Element:
     """Return the result of `build_stopping_cib` after its transition. Raises HashellError if a resource stays up."""
+    from hashell.prediction.resulting_cib import cib_after_transition
     from hashell.status.dashboard.board_builder import build_board
-    from hashell.status.simulation.resulting_cib import cib_after_transition
 
     stopped = cib_after_transition(stopping)
     if stuck := select_active(build_board(stopped), names):

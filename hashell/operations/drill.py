@@ -19,6 +19,8 @@ from hashell.deploy.rolling_upgrade.health_checks import wait_online
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.health.results import Check, State
 from hashell.health.runner import check_health
+from hashell.history.failover_steps import Stage
+from hashell.history.live_records import live_records
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -34,22 +36,20 @@ from hashell.operations.fencing import CLOCK_SKEW
 from hashell.operations.node_loss import read_votes
 from hashell.operations.rolling_job import WatchedCluster
 from hashell.operations.runner import Runner
+from hashell.prediction.fault_tolerance import PROMOTED, Loss, Outcome, Places, compare
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.status.allowed_nodes import find_eligible_nodes
 from hashell.status.dashboard.board import failure_text
 from hashell.status.dashboard.board_builder import build_board, read_full_status
-from hashell.status.history.failover_steps import Stage
-from hashell.status.history.live_records import live_records
 from hashell.status.membership.ring_status import RingView
-from hashell.status.simulation.fault_tolerance import PROMOTED, Loss, Outcome, Places, compare
-from hashell.status.simulation.resulting_cib import cib_after_transition
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.history.live_records import LiveRecords
+    from hashell.history.names import Names
     from hashell.stack.embedded.cluster import EmbeddedCluster
-    from hashell.status.history.live_records import LiveRecords
-    from hashell.status.history.names import Names
 
 # An outage is a surprise if it exceeds the prediction by this factor plus these seconds, which allow for a busy host.
 _TOLERANCE_FACTOR, _TOLERANCE_SECONDS = 2.0, 10.0

@@ -12,6 +12,8 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import FileSource, LiveSource
 from hashell.client.storage_errors import describe_storage_problems
 from hashell.grammar.editable_cib import Cib
+from hashell.history.live_records import hosts_with_records
+from hashell.history.replay import replay_of
 from hashell.lightclass import replace
 from hashell.model.cib.hidden_parts import Hidden, read_hidden, require_visible
 from hashell.model.values.ids import base_name
@@ -22,21 +24,19 @@ from hashell.operations.shadows import with_live_status
 from hashell.status.dashboard.acl_filter import is_partial
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.fencing_problems import STARTING
-from hashell.status.history.live_records import hosts_with_records
-from hashell.status.history.replay import replay_of
 from hashell.status.membership.absent_nodes import Membership
 from hashell.status.membership.advice import CANNOT_JOIN
 from hashell.status.membership.lease_view import expected_lease
 from hashell.status.membership.peer_diagnosis import inspect_absent_nodes
 from hashell.status.membership.queries import read_excluded_nodes, read_membership, voters_of
 from hashell.status.membership.start_alone import assess_start_alone
-from hashell.status.why import build_explanation
-from hashell.status.why.dc_waits import add_waits
-from hashell.status.why.explanation import Answer, Cause, Explanation
-from hashell.status.why.failover import HostFindings
-from hashell.status.why.logs import add_evidence, mark_loss
-from hashell.status.why.nodes import explain_node, explain_voter, is_node
-from hashell.status.why.promotion import add_replicas
+from hashell.why import build_explanation
+from hashell.why.dc_waits import add_waits
+from hashell.why.explanation import Answer, Cause, Explanation
+from hashell.why.failover import HostFindings
+from hashell.why.logs import add_evidence, mark_loss
+from hashell.why.nodes import explain_node, explain_voter, is_node
+from hashell.why.promotion import add_replicas
 
 
 def explain_state(context: Context, names: list[str], *, thorough: bool = False) -> Explanation:

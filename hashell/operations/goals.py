@@ -114,7 +114,7 @@ def find_unmet_goals(cib: Cib, board: Board, goals: Iterable[Goal]) -> list[Unme
 
 def explain_unmet_goal(cib: Cib, unmet: UnmetGoal) -> str:
     """Return the message of a missed goal with the cause that `why` gives. This runs the scheduler."""
-    from hashell.status.why.resources import explain_resource
+    from hashell.why.resources import explain_resource
 
     if cib.find(unmet.name) is not None:
         with suppress(HashellError):

@@ -14,7 +14,7 @@ from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.operations.harm import Harm, Risk
-from hashell.status.simulation.plan import plan_of
+from hashell.prediction.plan import plan_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

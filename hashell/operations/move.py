@@ -28,8 +28,8 @@ from hashell.operations.context import Context
 from hashell.operations.goals import State
 from hashell.operations.restart import predict_stops
 from hashell.operations.wait import build_completion_check, has_actions_left, take_baseline, wait_for_transition
+from hashell.prediction.plan import plan_of
 from hashell.status.dashboard.board_builder import read_board
-from hashell.status.simulation.plan import plan_of
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster

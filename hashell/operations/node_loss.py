@@ -23,11 +23,11 @@ from hashell.model.result_codes import ExecStatus
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
 from hashell.operations.context import Context
+from hashell.prediction.fault_tolerance import FaultSimulator
+from hashell.prediction.outages import PredictedOutage, predict_stop_outage
+from hashell.prediction.plan import schedule_cib
+from hashell.prediction.recorder import as_if_down
 from hashell.status.membership.ring_status import RingView
-from hashell.status.simulation.fault_tolerance import FaultSimulator
-from hashell.status.simulation.outages import PredictedOutage, predict_stop_outage
-from hashell.status.simulation.plan import schedule_cib
-from hashell.status.simulation.recorder import as_if_down
 from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:

@@ -156,7 +156,7 @@ class Restart:
 
 def predict_stops(before: _Element, stopping: _Element) -> set[str] | None:
     """Return the primitives that stop because of a request, given the CIB before and after it, or None if unknown."""
-    from hashell.status.simulation.resulting_cib import cib_after_transition
+    from hashell.prediction.resulting_cib import cib_after_transition
 
     try:
         kept, left = (_list_active(build_board(cib_after_transition(cib))) for cib in (before, stopping))

@@ -41,10 +41,9 @@ from hashell.operations.host_risks import find_host_risks
 from hashell.operations.node_loss import request_shutdown
 from hashell.operations.switchover import find_unready_successors
 from hashell.operations.timing import find_timing_risks
-from hashell.status.membership.absent_nodes import Membership
-from hashell.status.simulation.cleanup import members, plan_after_cleanup
-from hashell.status.simulation.impact import format_name_list
-from hashell.status.simulation.outages import (
+from hashell.prediction.cleanup import members, plan_after_cleanup
+from hashell.prediction.impact import format_name_list
+from hashell.prediction.outages import (
     describe_disconnect_risk,
     describe_partition_risk,
     find_unmanaged_on,
@@ -52,7 +51,8 @@ from hashell.status.simulation.outages import (
     predict_outage,
     predict_standby_outage,
 )
-from hashell.status.simulation.plan import plan_of
+from hashell.prediction.plan import plan_of
+from hashell.status.membership.absent_nodes import Membership
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -154,8 +154,8 @@ def _find_outdated_promotions(before: _Element, after: _Element) -> Iterator[Ris
 
     A constraint for the promoted role can outweigh a negative promotion score.
     """
+    from hashell.prediction.resulting_cib import cib_after_transition
     from hashell.status.dashboard.board_builder import build_board
-    from hashell.status.simulation.resulting_cib import cib_after_transition
 
     # The scheduler need not run for the nodes that no score can promote.
     outdated = list_outdated(after)
@@ -207,8 +207,8 @@ def _find_stops(before: _Element, after: _Element, named: Collection[str]) -> It
 
 def find_missed_goals(action: str, after: _Element, goals: Collection[Goal]) -> Iterator[Risk]:
     """Yield a risk if the scheduler's plan for the changed CIB `after` does not reach the goals of an action."""
+    from hashell.prediction.resulting_cib import cib_after_transition
     from hashell.status.dashboard.board_builder import build_board
-    from hashell.status.simulation.resulting_cib import cib_after_transition
 
     if not goals or is_acl_filtered(after) or read_hidden(after) >= Hidden.SETTINGS:
         return

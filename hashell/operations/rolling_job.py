@@ -186,7 +186,7 @@ def _compare_files(context: Context) -> list[Diagnostic]:
 
 def _check_outages(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
     """Yield an error for each node whose standby would stop resources that cannot run elsewhere."""
-    from hashell.status.simulation.outages import predict_standby_outage
+    from hashell.prediction.outages import predict_standby_outage
 
     for host in waiting:
         words = predict_standby_outage(cib.root, [host.name]).words()

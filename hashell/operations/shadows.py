@@ -46,7 +46,7 @@ def record_base(shadow: Path, live: Element | None) -> None:
 
 def read_base(shadow: Path) -> Element | None:
     """Return the configuration from which a shadow CIB was copied, or None if that is unknown."""
-    from hashell.status.history.history_files import read_input
+    from hashell.history.history_files import read_input
 
     try:
         return read_input(base_path(shadow))
@@ -139,8 +139,8 @@ def with_live_status(context: Context, cib: Element) -> Element:
     """
     if not _find_shadow_name(context) or cib.find("status/node_state") is not None:
         return cib
-    from hashell.status.simulation.recorder import as_if_up
-    from hashell.status.simulation.trial_status import TrialStatus
+    from hashell.prediction.recorder import as_if_up
+    from hashell.prediction.trial_status import TrialStatus
 
     try:
         live = context.run(fetch_cib(find_source(context.base_environ())))

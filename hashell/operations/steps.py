@@ -13,9 +13,9 @@ from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.values.ids import base_name
 from hashell.operations.context import Context
 from hashell.operations.results import Step
+from hashell.prediction.forecast import forecast_of
+from hashell.prediction.plan import Plan
 from hashell.status.membership.lease_view import read_expired_leases
-from hashell.status.simulation.forecast import forecast_of
-from hashell.status.simulation.plan import Plan
 
 _DISRUPTION_BY_KIND = {
     "Stop": "stop", "Move": "move", "Migrate": "move", "Restart": "restart", "Recover": "restart",

@@ -18,11 +18,11 @@ from hashell.model.replica_state import State, describe_gap, list_asking_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.operations.harm import Harm, Risk
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.attrd.replica_reports import await_answers, read_reports
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.resulting_cib import cib_after_transition
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

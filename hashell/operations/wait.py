@@ -23,12 +23,12 @@ from hashell.model.values.ids import base_name
 from hashell.operations.context import Context
 from hashell.operations.fencing import CLOCK_SKEW, FencingReasons, diagnose_fencing, select_new_fencing
 from hashell.operations.goals import Goal, State, UnmetGoal, derive_goals, explain_unmet_goal, find_unmet_goals
+from hashell.prediction.impact import format_name_list
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import explain_pending_nodes
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dc_waits import describe_postponement, find_postponed_fencing
-from hashell.status.simulation.impact import format_name_list
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -178,7 +178,7 @@ def build_arrival_check(committed: _Element, goals: Sequence[Goal]) -> Callable[
 
     `committed` is the CIB right after the change, from which the transition is predicted.
     """
-    from hashell.status.simulation.resulting_cib import cib_after_transition
+    from hashell.prediction.resulting_cib import cib_after_transition
 
     try:
         before, after = build_board(committed), build_board(cib_after_transition(committed))
@@ -219,7 +219,7 @@ def build_completion_check(
 
 def has_actions_left(cib: _Element, names: Collection[str]) -> bool:
     """Return whether an action is pending or planned for any of the named resources."""
-    from hashell.status.simulation.plan import plan_of
+    from hashell.prediction.plan import plan_of
 
     pending = [each.resource for each in find_pending_operations(cib)]
     planned = [change.id for change in plan_of(cib).possible]
@@ -396,7 +396,7 @@ def _is_outdated(context: Context, cib: Cib) -> bool:
 
 def _refuse_stalled_transition(cib: Cib) -> None:
     """Raise HashellError if the DC is idle only because the remaining actions wait for each other."""
-    from hashell.status.simulation.plan import plan_of
+    from hashell.prediction.plan import plan_of
 
     cycles = list_order_cycles(cib)
     if cycles and (remaining := plan_of(cib.root).possible):

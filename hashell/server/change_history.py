@@ -16,7 +16,7 @@ from hashell.client.undo.change import Change, change_between
 from hashell.model.cib.version import CibVersion
 from hashell.model.events import Event, EventId
 from hashell.model.secrets import redact_configuration
-from hashell.status.live.event_log import MAX_EVENTS
+from hashell.overview.live.event_log import MAX_EVENTS
 
 # A commit's patch raises the epoch, and the CIB manager raises it again.
 _EPOCHS_PER_COMMIT = 2

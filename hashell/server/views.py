@@ -21,14 +21,14 @@ from hashell.model.cib.hidden_parts import mark_hidden_parts
 from hashell.model.events import Event, EventId
 from hashell.model.secrets import copy_redacted
 from hashell.operations.conversion import convert_board, convert_event
+from hashell.overview.live.event_log import ObservedEvents
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.server import request_limits
 from hashell.server.change_history import ObservedChange, observe_change
 from hashell.server.responses import HttpError, encode_json
 from hashell.stack.wire.pacemaker.unix_accounts import unix_groups
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.event_log import ObservedEvents
-from hashell.status.live.snapshot_reader import Reader
 
 
 @dataclass(frozen=True)

@@ -16,7 +16,7 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.status.simulation.plan import Plan
+    from hashell.prediction.plan import Plan
 
 
 def show_plan(session: Session) -> None:
@@ -60,7 +60,7 @@ def print_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
     before, after = session.workspace.present(), session.workspace.outcome(replace=replace)
     _print_effects(session, plan, before, after)
     if plan.stopped and not session.checks_risks:  # the commit to a running cluster announces this itself
-        from hashell.status.simulation.outages import describe_disconnect_risk
+        from hashell.prediction.outages import describe_disconnect_risk
 
         if harm := describe_disconnect_risk(before, after):
             session.warn_once(Warned(message=harm))
@@ -111,7 +111,7 @@ def _compute_plan(session: Session, cib: _Element) -> Plan | None:
     """
     if cib.find("status/node_state") is None or read_hidden(cib) >= Hidden.SETTINGS:
         return None
-    from hashell.status.simulation.cleanup import plan_after_cleanup
+    from hashell.prediction.cleanup import plan_after_cleanup
 
     try:
         return plan_after_cleanup(cib, read_expired_node_ids(session, cib))

@@ -25,6 +25,8 @@ from hashell.client.diagnostics import Note, failed
 from hashell.client.sources import FileSource
 from hashell.deploy.interrupts import unwind_on_signals
 from hashell.health import results
+from hashell.history.history_files import report_records
+from hashell.history.report_layout import Report, has_status, open_report
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.control_characters import strip_controls
 from hashell.model.values.dates import format_local_time
@@ -33,8 +35,6 @@ from hashell.shell.command_traits import classify_command
 from hashell.shell.dispatch import run_reporting_errors
 from hashell.shell.programs import run_program
 from hashell.shell.session import Options, Session
-from hashell.status.history.history_files import report_records
-from hashell.status.history.report_layout import Report, has_status, open_report
 from hashell.status.time_formats import parse_time
 
 _COMMANDS = ("status", "why", "simulate", "cluster health", "configure show")

@@ -23,13 +23,13 @@ from hashell.operations.harm import Risk
 from hashell.operations.move import Move
 from hashell.operations.runner import Runner
 from hashell.operations.shadows import with_live_status
+from hashell.prediction.cleanup import plan_after_cleanup
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.shell.command_options import Arguments
 from hashell.shell.command_table import Command
 from hashell.shell.commands.resource.relocation import parse_placement
 from hashell.shell.lease_state import read_expired_node_ids
 from hashell.shell.session import Session
-from hashell.status.simulation.cleanup import plan_after_cleanup
-from hashell.status.simulation.resulting_cib import cib_after_transition
 
 #: By level, the commands that work only on the session's CIB, besides those declared with `edits`.
 _SIMULATED = {

@@ -22,11 +22,11 @@ from hashell.shell.preferences import UNUSED_PREFERENCES, Preferences
 if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
     from hashell.grammar.syntax_tree import Statement
+    from hashell.history.history_files import Records
     from hashell.model.hazards import Hazard
     from hashell.operations.goals import Goal
     from hashell.operations.harm import Risk
-    from hashell.status.history.history_files import Records
-    from hashell.status.simulation.trial_status import TrialStatus
+    from hashell.prediction.trial_status import TrialStatus
 
 
 @dataclass

@@ -28,9 +28,9 @@ if TYPE_CHECKING:
     from hashell.client.sources import Source
     from hashell.model.values.dates import DateTime
     from hashell.operations.context import Context
+    from hashell.prediction.fault_tolerance import Outcome
+    from hashell.prediction.simulator import Request, Simulation
     from hashell.status.membership.ring_status import RingView
-    from hashell.status.simulation.fault_tolerance import Outcome
-    from hashell.status.simulation.simulator import Request, Simulation
 
 _NO_VALIDATION = (
     'Schema validation of configuration is disabled (support for validate-with set to "none" is deprecated and '
@@ -204,7 +204,7 @@ def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
     from hashell.client.crm_file import CrmFile
     from hashell.client.sources import FileSource
-    from hashell.status.simulation.hypothetical_cluster import as_if_started
+    from hashell.prediction.hypothetical_cluster import as_if_started
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())
     _warn(f"note: assuming that {', '.join(names)} are online and all resources are started\n")
@@ -265,8 +265,8 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
 
 def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
     from hashell.model.values.misreadings import exact_date
-    from hashell.status.simulation.injections import Injections, parse_injection
-    from hashell.status.simulation.simulator import Request
+    from hashell.prediction.injections import Injections, parse_injection
+    from hashell.prediction.simulator import Request
 
     date = None
     if options.set_datetime is not None:
@@ -369,7 +369,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
         request.silent = _predict_expired_nodes(cib, options.node_fail, options.source)
 
     from hashell.model.text.xml_format import pretty
-    from hashell.status.simulation.simulator import Simulation
+    from hashell.prediction.simulator import Simulation
 
     if cib.get("validate-with") == "none":
         print(_NO_VALIDATION, file=sys.stderr, flush=True)
@@ -472,7 +472,7 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
     The CIB must already include the simulated events. Raises HashellError on unknown names.
     """
     for question in options.why:
-        from hashell.status.why import explain
+        from hashell.why import explain
 
         print("\n".join(explain(cib, question, form=options.output_as, now=now)))
     if options.survive is not None:
@@ -480,9 +480,9 @@ def print_analysis(options: argparse.Namespace, cib: _Element, now: DateTime) ->
 
 
 def _print_survival(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
-    from hashell.status.simulation.fault_tolerance import FaultSimulator, rank, with_bans
-    from hashell.status.simulation.resulting_cib import cib_after_transition
-    from hashell.status.simulation.tolerance_report import render_fault_tolerance
+    from hashell.prediction.fault_tolerance import FaultSimulator, rank, with_bans
+    from hashell.prediction.resulting_cib import cib_after_transition
+    from hashell.prediction.tolerance_report import render_fault_tolerance
 
     unfit, unchecked = _inspect_hosts(options, cib)
     cib = with_bans(cib, unfit)

@@ -6,16 +6,16 @@ import time
 from collections.abc import Iterable
 
 from hashell.client.sources import LiveSource
+from hashell.history.operation_statistics import OperationLog
 from hashell.model.events import Event
 from hashell.model.hints import Advice
 from hashell.model.secrets import list_secret_values, redact_command, redact_log_line
+from hashell.overview.live.event_detection import add_start_times, events_of
+from hashell.overview.live.event_log import ObservedEvents
 from hashell.status.dashboard.notices import attribute_to_author, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.history.operation_statistics import OperationLog
-from hashell.status.live.event_detection import add_start_times, events_of
-from hashell.status.live.event_log import ObservedEvents
 from hashell.tui.data_sources.clusters import MonitorTarget
 from hashell.tui.draft.command_log import LoggedCommand, format_script
 from hashell.tui.table_rows.board import Folds, RowCache

@@ -12,8 +12,8 @@ from hashell.client.sources import LiveSource
 from hashell.client.voters import nodes_to_ask
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.overview.live.event_log import is_settled
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.event_log import is_settled
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.data_sources.clusters import MonitorTarget
 from hashell.tui.data_sources.feed import Feed, SnapshotSource

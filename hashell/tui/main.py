@@ -15,7 +15,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.sources import CRM_SUFFIX, FileSource, Source, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.status.crm_mon.options import add_options
+from hashell.overview.crm_mon.options import add_options
 
 _EPILOG = """\
 By default, the monitor shows this host's running cluster, the file in CIB_file, or a running embedded node.

@@ -8,16 +8,16 @@ import sys
 from typing import TYPE_CHECKING
 
 from hashell.client.factory import connect
+from hashell.history.last_known_state import last_known
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.diagnostics import HashellError
-from hashell.status.crm_mon.facts import gather, last_known_facts
-from hashell.status.crm_mon.options import display_of
-from hashell.status.crm_mon.report import status_report
-from hashell.status.history.last_known_state import last_known
+from hashell.overview.crm_mon.facts import gather, last_known_facts
+from hashell.overview.crm_mon.options import display_of
+from hashell.overview.crm_mon.report import status_report
 
 if TYPE_CHECKING:
     from hashell.client.sources import Source
-    from hashell.status.crm_mon.facts import Facts
+    from hashell.overview.crm_mon.facts import Facts
 
 
 def print_once(source: Source, options: argparse.Namespace, request: str) -> int:

@@ -8,7 +8,7 @@ import os
 import sys
 
 from hashell.client.sources import Source
-from hashell.status.live.frames import KEEPALIVE_FRAME, cib_frame, state_frame
+from hashell.overview.live.frames import KEEPALIVE_FRAME, cib_frame, state_frame
 from hashell.tui.data_sources.clusters import target_for_source
 from hashell.tui.data_sources.feed import COALESCE_SECONDS, PULSE_SECONDS, SnapshotSource, run_until_first_done
 

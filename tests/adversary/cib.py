@@ -24,12 +24,12 @@ from hashell.model.options.cluster import PROPERTIES
 from hashell.model.schema.shapes import NEWEST, load_shapes
 from hashell.model.text.xml_format import compact, parse, pretty
 from hashell.model.values.dates import local_now
+from hashell.overview.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.report import status_report
 from hashell.stack.crmd import options
 from hashell.stack.crmd.graph import transition as graph
 from hashell.stack.schedulerd import daemon as schedulerd
 from hashell.stack.stonithd.configuration import read_configuration
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.crm_mon.report import status_report
 from hashell.status.listing.display import Display
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib

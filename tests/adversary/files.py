@@ -13,6 +13,7 @@ from dataclasses import dataclass, fields
 from functools import partial
 from pathlib import Path
 
+from hashell.history.history_files import read_input
 from hashell.model.cib.digest import digest_v1
 from hashell.model.cib.version import FEATURE_SET, compare_feature_sets
 from hashell.model.diagnostics import HashellError
@@ -27,7 +28,6 @@ from hashell.stack.membership import daemon as membership
 from hashell.stack.membership.name_resolver import NameResolver
 from hashell.stack.membership.state_files import RingStorage
 from hashell.stack.schedulerd.saved_inputs import InputStore
-from hashell.status.history.history_files import read_input
 from tests.adversary import cib
 from tests.adversary.limits import processor_seconds
 from tests.adversary.richcib import rich_cib

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from hashell.analysis.document import Document, Request, analyze
 from hashell.analysis.timeline import Timeline
-from hashell.status.history.archives import unpack
-from hashell.status.history.report_layout import open_report
+from hashell.history.archives import unpack
+from hashell.history.report_layout import open_report
 
 RECORDED = Path(__file__).parent / "recorded"
 RELEASES = ("2.1.5", "3.0.0")

@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 
 from hashell.analysis.timeline import Timeline
+from hashell.history.cluster_events import merge_cluster_events
+from hashell.history.log_clues import Sign
+from hashell.history.report_layout import open_report
 from hashell.model.events import EventId
 from hashell.server.console.timeline import build_timeline
 from hashell.shell.report_mode import use_time_zone
-from hashell.status.history.cluster_events import merge_cluster_events
-from hashell.status.history.log_clues import Sign
-from hashell.status.history.report_layout import open_report
 from tests.analysis.reports import RELEASES, analyze_paths, find_recording
 from tests.support.hashellcommand import CIB, Hashell
 

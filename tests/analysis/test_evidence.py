@@ -13,8 +13,8 @@ import pytest
 from hashell.analysis import timeline
 from hashell.analysis.page import render_page
 from hashell.analysis.text import render_text
+from hashell.history.log_files import LogFile
 from hashell.model.diagnostics import HashellError
-from hashell.status.history.log_files import LogFile
 from tests.analysis.reports import analyze_log, analyze_paths, find_recording, list_causes
 from tests.support.hashellcommand import Hashell
 

@@ -12,11 +12,11 @@ import pytest
 
 from hashell.analysis.failover import Failover, find_failovers
 from hashell.analysis.failover_text import render_timeline
+from hashell.history.cluster_events import merge_cluster_events
+from hashell.history.failover_steps import Stage
+from hashell.history.log_parser import Clock, LogLine, read_lines
+from hashell.history.names import Names
 from hashell.model.values.dates import format_local_time
-from hashell.status.history.cluster_events import merge_cluster_events
-from hashell.status.history.failover_steps import Stage
-from hashell.status.history.log_parser import Clock, LogLine, read_lines
-from hashell.status.history.names import Names
 from tests.support.hashellcommand import Hashell
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power-node1"}))

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from hashell import api
 from hashell.model.text.xml_format import parse, pretty
-from hashell.status.simulation.recorder import as_if_up
-from hashell.status.simulation.resulting_cib import cib_after_transition
+from hashell.prediction.recorder import as_if_up
+from hashell.prediction.resulting_cib import cib_after_transition
 
 WEB = """\
 property stonith-enabled=false

@@ -18,7 +18,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.hazards import Hazard
 from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
-from hashell.status.simulation.plan import plan_of
+from hashell.prediction.plan import plan_of
 from tests.authoring.connections import close_connections  # noqa: F401
 from tests.status.clusters import cluster
 

@@ -15,8 +15,8 @@ from statistics import median
 
 from lxml import etree
 
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.clusters import MonitorTarget
 

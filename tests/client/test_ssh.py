@@ -12,9 +12,9 @@ import pytest
 from hashell.client import ssh
 from hashell.client.host import parse_ssh_host
 from hashell.client.ssh import Login, SshUsers, choose_login, decode_users
+from hashell.history.evidence import Window, select_evidence
+from hashell.history.log_parser import LogLine
 from hashell.model.diagnostics import HashellError
-from hashell.status.history.evidence import Window, select_evidence
-from hashell.status.history.log_parser import LogLine
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from tests.conformance.scheduler_runner import cases_dir, load
-from tests.status.why.agreement import find_contradictions
+from tests.why.agreement import find_contradictions
 
 
 @pytest.mark.scheduler_cases

@@ -22,8 +22,8 @@ from hashell.stack.pengine import schedule
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import Variant
 from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-from hashell.status.why.explanation import Answer
-from hashell.status.why.resources import CauseTracer, answers_about
+from hashell.why.explanation import Answer
+from hashell.why.resources import CauseTracer, answers_about
 from tests.conformance.scheduler_runner import cases_dir, load
 
 _NOW = from_epoch(1_750_000_000, 0)

@@ -33,12 +33,12 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.operations import move as moves
 from hashell.operations import restart
 from hashell.operations.actions import Action, MoveRequest
+from hashell.prediction.outages import check_leaves_nothing
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import corosync_conf
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
-from hashell.status.simulation.outages import check_leaves_nothing
 from tests.deploy.host_files import TWO, Disk
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state

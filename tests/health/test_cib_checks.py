@@ -16,8 +16,8 @@ from hashell.status.dashboard.pending_starts import with_pending_starts
 from tests.health.conftest import Settle
 from tests.stack.pengine.cibs import NOW, cib, clone, primitive, ran, state, under_way
 from tests.status import incidents
-from tests.status.why.generated import generate_cluster
-from tests.status.why.situations import colocation
+from tests.why.generated import generate_cluster
+from tests.why.situations import colocation
 
 
 def find_faults(root: etree._Element) -> list[Check]:

@@ -20,8 +20,8 @@ from hashell.health.results import Check, State
 from hashell.model.diagnostics import Severity
 from hashell.operations.caller import Caller
 from hashell.operations.commit import commit_edit, warn_of_unfit_hosts
+from hashell.prediction.hypothetical_cluster import as_if_started
 from hashell.settings import NodeSettings
-from hashell.status.simulation.hypothetical_cluster import as_if_started
 
 NODES = ("node1", "node2", "node3")
 WEB = '<primitive id="web" class="ocf" provider="test" type="web"/>'

@@ -18,11 +18,11 @@ from hashell.health.requirements import list_storage_requirements
 from hashell.health.results import Check, Report, State, conclude
 from hashell.health.runner import run_checks
 from hashell.lightclass import replace
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.stack.wire.cib.storage_report import StorageReport
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.data_sources.health_watch import HealthWatch
 from tests.health.conftest import Settle
 from tests.stack.dmi import NITRO, write_dmi

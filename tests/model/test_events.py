@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from hashell.history.log_parser import Clock, LogLine, read_lines
 from hashell.model.events import Event, EventId, decode_line
 from hashell.stack.log_file import LineFormatter
 from hashell.stack.process_setup import RepeatFilter, send_to_journal
-from hashell.status.history.log_parser import Clock, LogLine, read_lines
 
 
 def make_record(text: str, event: Event | None = None) -> logging.LogRecord:

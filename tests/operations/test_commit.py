@@ -22,8 +22,8 @@ from hashell.operations.caller import Caller
 from hashell.operations.commit import Commit
 from hashell.operations.harm import Harm
 from hashell.operations.risks import find_commit_risks
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.shell.session import Session
-from hashell.status.simulation.resulting_cib import cib_after_transition
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.draft.draft import Draft
 from hashell.workloads.drbd_constraint import find_constraint

@@ -12,7 +12,7 @@ from hashell.operations.wait import _diagnose_unmet, build_arrival_check
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import notices_of
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
-from tests.status.why.situations import failcount, failed
+from tests.why.situations import failcount, failed
 
 RUNS = cib(primitive("web"), states=state(1, ran("web")) + state(2))
 STOPPED = cib(primitive("web", target_role="Stopped"), states=state(1, ran("web", "stop")) + state(2))

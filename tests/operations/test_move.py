@@ -18,8 +18,8 @@ from hashell.model.hints import commands_in
 from hashell.model.text.xml_format import parse, pretty
 from hashell.operations.move import Move
 from hashell.operations.wait import build_completion_check
+from hashell.prediction.plan import plan_of
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.plan import plan_of
 from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.clusters import cluster
 

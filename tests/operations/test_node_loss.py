@@ -6,9 +6,9 @@ from hashell.lightclass import replace
 from hashell.model.text.xml_format import parse
 from hashell.model.votes import Votes
 from hashell.operations.node_loss import keeps_quorum
-from hashell.status.simulation.fault_tolerance import SELF_FENCING, FaultSimulator, rank
-from hashell.status.simulation.tolerance_report import table_lines
-from hashell.status.simulation.what_if import lose_node
+from hashell.prediction.fault_tolerance import SELF_FENCING, FaultSimulator, rank
+from hashell.prediction.tolerance_report import table_lines
+from hashell.prediction.what_if import lose_node
 from hashell.status.time_formats import host_now
 from tests.stack.pengine import cibs
 from tests.status.clusters import ring_with_voter

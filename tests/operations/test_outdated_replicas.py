@@ -19,8 +19,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID, build_pair, read_lists
 from hashell.operations.actions import Action
 from hashell.operations.caller import Caller
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.operations.site import AGENTS, FENCING, OVERRIDE, Site, attributes, prop
 from tests.shell.runningcib import let_run
 

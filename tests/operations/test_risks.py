@@ -19,8 +19,8 @@ from hashell.operations.risks import (
     find_start_alone_resets,
 )
 from hashell.operations.runner import find_action_risks
+from hashell.prediction.plan import plan_of
 from hashell.status.membership.absent_nodes import Membership
-from hashell.status.simulation.plan import plan_of
 from hashell.tui.cluster_changes.preview import forecast
 from hashell.tui.config_editor.review_text import describe_risks
 from tests.model.two_nodes import HOLDER

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.events import EventId
+from hashell.overview.live.event_log import ObservedEvents
 from hashell.server.change_history import Authors, observe_change
 from hashell.status.dashboard.snapshot import snapshot_of
-from hashell.status.live.event_log import ObservedEvents
 from tests.status.clusters import cluster
 from tests.status.dashboard.cibs import with_meta
 

@@ -16,16 +16,16 @@ from hashell.health import readiness
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
+from hashell.prediction.plan import plan_of
 from hashell.settings import NodeSettings
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
 from hashell.status.membership.lease_view import LeaseView
-from hashell.status.simulation.plan import plan_of
 from tests.shell.runningcib import let_run
 from tests.stack.pengine import cibs
-from tests.status.why.situations import FENCE
 from tests.support.hashellcommand import Hashell
+from tests.why.situations import FENCE
 
 Type = Callable[[str], ExitCode]
 

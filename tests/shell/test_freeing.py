@@ -13,9 +13,9 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.operations.actions import edit_copy
 from hashell.operations.risks import find_risks
+from hashell.prediction.impact import effects
+from hashell.prediction.outages import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
 from hashell.shell.session import Session
-from hashell.status.simulation.impact import effects
-from hashell.status.simulation.outages import check_leaves_nothing, describe_stop_risk, find_fenced_by_stop
 from tests.shell.runningcib import let_run
 from tests.support.hashellcommand import Hashell
 

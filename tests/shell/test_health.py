@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.prediction.recorder import Recorder, as_if_up
 from hashell.status.membership.lease_view import LeaseView
-from hashell.status.simulation.recorder import Recorder, as_if_up
 from tests.support.hashellcommand import Hashell
 
 

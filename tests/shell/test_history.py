@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.status.history.legacy_logs import is_notable
+from hashell.history.legacy_logs import is_notable
 from tests.support.hashellcommand import CIB, Hashell
 
 ONLINE = '<node_state id="1" uname="node1" in_ccm="true" crmd="online" join="member" expected="member"/>'

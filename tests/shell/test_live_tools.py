@@ -13,13 +13,13 @@ from unittest.mock import AsyncMock, patch
 import pytest
 
 from hashell.cli import main
+from hashell.history.history_files import Records
+from hashell.history.log_parser import LogLine
 from hashell.model.hints import commands_in
 from hashell.model.release import VERSION
 from hashell.model.votes import Votes
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.editor import CorosyncEditor
-from hashell.status.history.history_files import Records
-from hashell.status.history.log_parser import LogLine
 from tests.shell.embedded_cluster import cluster, run
 from tests.support.hashellcommand import Result
 from tests.support.patience import DEADLINE, wait_until

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from hashell.history.cache import history_cache_dir
+from hashell.history.report_redaction import redact_report
 from hashell.model.secrets import redact_named_values
 from hashell.shell.commands.history.crm_report import _STATE, read_options
 from hashell.shell.crash_reports import report_crash
 from hashell.shell.interactive import _open_history, history_file
-from hashell.status.history.cache import history_cache_dir
-from hashell.status.history.report_redaction import redact_report
 from tests.support.hashellcommand import parse_words
 
 SECRETS = """\

@@ -10,9 +10,9 @@ from lxml import etree
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.editable_cib import Cib
+from hashell.prediction.plan import schedule_cib
 from hashell.shell.agent_calls import build_local_job
 from hashell.stack.pengine.operations.parameters import parameters
-from hashell.status.simulation.plan import schedule_cib
 from tests.support.hashellcommand import Hashell, Result
 
 DUMMY = "ocf:pacemaker:Dummy"

@@ -16,7 +16,7 @@ from hashell.model.hints import commands_in
 from hashell.operations.actions import Action
 from hashell.operations.harm import Harm
 from hashell.stack.wire.cib import messages
-from hashell.status.why.remedies import Effect, find_effect
+from hashell.why.remedies import Effect, find_effect
 from tests.simulation.choices import step
 from tests.simulation.operations import Operator, heed
 from tests.simulation.script import COMBINED, EXPORT_METHODS

@@ -32,11 +32,11 @@ from hashell.operations.node_loss import find_members, without_nodes
 from hashell.operations.restart import build_stop_check, predict_stops
 from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
+from hashell.prediction.forecast import forecast_of
+from hashell.prediction.outages import predict_stop_outage
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.stack.supervisor.state_machine import Phase
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.forecast import forecast_of
-from hashell.status.simulation.outages import predict_stop_outage
-from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.simulation import intent
 from tests.simulation.choices import Choices, step
 from tests.simulation.cluster import Cluster

@@ -7,7 +7,7 @@ import pytest
 from hashell.grammar import record_merge
 from hashell.operations import deletions
 from hashell.operations.commit import Commit
-from hashell.status.why import advice
+from hashell.why import advice
 from tests.simulation.judge import Violation
 from tests.simulation.script import EXPORT_METHODS
 

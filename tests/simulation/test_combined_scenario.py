@@ -7,7 +7,7 @@ import re
 import pytest
 
 from hashell.operations.actions import DECLARATIONS
-from hashell.status.simulation.plan import Plan
+from hashell.prediction.plan import Plan
 from tests.simulation import expectations, operations
 from tests.simulation.cluster import Violation
 from tests.simulation.combined_scenario import (

@@ -10,8 +10,8 @@ from hashell.stack.crmd.executor.local_executor import LocalExecutor
 from hashell.stack.crmd.scheduler_client.invocation import Scheduling
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import notices_of
-from hashell.status.why.nodes import explain_node
-from hashell.status.why.resources import explain_resource
+from hashell.why.nodes import explain_node
+from hashell.why.resources import explain_resource
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 

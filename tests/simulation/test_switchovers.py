@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.model.result_codes import OcfCode
 from hashell.stack.crmd.executor import history
 from hashell.stack.crmd.join.dc_side import TAKES_ORDERS, DcJoin
-from hashell.status.why.resources import explain_resource
+from hashell.why.resources import explain_resource
 from tests.simulation.cluster import Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, choose_site, origin
 from tests.simulation.sites import DATABASE, REPLICATED, WARM, pairs

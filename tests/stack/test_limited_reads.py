@@ -21,7 +21,7 @@ READERS = {
     },
     "archives, logs and file signatures, read in part or with a limit of their own": {
         "client/sources.py": 3, "deploy/archive/backup.py": 1, "deploy/rolling_upgrade/install_wheel.py": 1,
-        "status/history/archives.py": 4, "status/history/collector.py": 2, "status/history/report_layout.py": 1,
+        "history/archives.py": 4, "history/collector.py": 2, "history/report_layout.py": 1,
     },
     "input from the calling agent or daemon": {
         "agenttools/attrd_updater.py": 1, "agenttools/fence_lease.py": 1,
@@ -56,8 +56,8 @@ READERS = {
         "stack/embedded/remote_nodes.py": 1, "stack/fencing_lease/lease_guard.py": 1,
         "stack/membership/state_files.py": 3, "stack/remoted/daemon.py": 1, "stack/schedulerd/saved_inputs.py": 1,
         "stack/stonithd/daemon.py": 2, "stack/supervisor/node_lock.py": 2, "stack/watchdog/self_fencing.py": 1,
-        "stack/watchdog/stop_proof.py": 1, "status/history/fetcher.py": 2,
-        "status/history/report_redaction.py": 2, "tui/cluster_changes/command_runner.py": 1,
+        "stack/watchdog/stop_proof.py": 1, "history/fetcher.py": 2,
+        "history/report_redaction.py": 2, "tui/cluster_changes/command_runner.py": 1,
     },
 }  # fmt: skip
 _WHOLE_FILE = ("read_text", "read_bytes", "FileType", "ZipFile", "iterparse")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from tests.stack.pengine.cibs import cib, clone, group, options, primitive, ran, state, table
-from tests.status.why.situations import colocation, failcount, failed, location, rule
+from tests.why.situations import colocation, failcount, failed, location, rule
 
 ORDER = '<rsc_order id="fs-first" first="fs" then="app"/>'
 

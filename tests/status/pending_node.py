@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from tests.stack.pengine.cibs import NOW, cib, options, state
-from tests.status.why.situations import FENCE
+from tests.why.situations import FENCE
 
 
 def build_cib(

@@ -9,6 +9,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from hashell.model.unresponsive_daemons import STALLED_RING
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.settings import NodeSettings
 from hashell.status import daemon_queries
 from hashell.status.daemon_queries import DaemonWatch
@@ -16,7 +17,6 @@ from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live.snapshot_reader import Reader
 from tests.status.clusters import cluster
 from tests.support.patience import DEADLINE
 

@@ -8,15 +8,15 @@ import pytest
 from lxml import etree
 
 from hashell.model.ring_timing import RingTiming
-from hashell.status.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.facts import facts_of
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.failover_summary import changed_takeovers, takeovers
 from hashell.status.listing.display import Display
 from hashell.status.membership.lease_view import LeaseView
-from hashell.status.why import build_explanation, explain
-from hashell.status.why.explanation import Answer
-from hashell.status.why.failover import HostFindings
+from hashell.why import build_explanation, explain
+from hashell.why.explanation import Answer
+from hashell.why.failover import HostFindings
 from tests.model.fencing_lease_policy.cibs import DB, DISK, HERE, SITE, cib, history
 
 ALL = f"{SITE}{DISK}\n{DB}\ngroup data disk db\nprimitive ipmi1 stonith:fence_ipmilan"

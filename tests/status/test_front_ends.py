@@ -26,12 +26,12 @@ from hashell.client.live_cluster import LiveCluster
 from hashell.client.sources import LiveSource
 from hashell.exporter.collector import ClusterCollector
 from hashell.model.hints import Advice
+from hashell.overview.crm_mon.facts import gather
+from hashell.overview.crm_mon.report import full_report
 from hashell.server.console.overview import build_overview
 from hashell.server.watcher import Watcher
 from hashell.settings import NodeSettings
 from hashell.status import daemon_queries
-from hashell.status.crm_mon.facts import gather
-from hashell.status.crm_mon.report import full_report
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
@@ -213,7 +213,8 @@ def find_constructions(paths: Iterable[Path]) -> set[tuple[str, int]]:
 
 
 async def test_every_kind_of_problem_is_covered(serve: Serve, monkeypatch: pytest.MonkeyPatch) -> None:
-    paths = Path(hashell.__file__).with_name("status").rglob("*.py")
+    packages = ("status", "history", "prediction", "why", "overview")
+    paths = (path for name in packages for path in Path(hashell.__file__).with_name(name).rglob("*.py"))
     uncovered = find_constructions(path for path in paths if "Problem(" in path.read_text())
     assert uncovered
     construct = Problem.__init__

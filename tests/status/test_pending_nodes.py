@@ -10,10 +10,10 @@ from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.time_formats import format_clock
-from hashell.status.why.resources import explain_resource
+from hashell.why.resources import explain_resource
 from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, state
 from tests.status.pending_node import build_cib
-from tests.status.why.situations import colocation
+from tests.why.situations import colocation
 
 DB = clone("db", primitive("pg"), promotable="true", clone_max="2")
 UNPROBED = '<rsc_location id="l" rsc="web" node="n3" score="-INFINITY" resource-discovery="never"/>'

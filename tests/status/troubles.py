@@ -26,7 +26,7 @@ from tests.status.clusters import cluster, ring_with_voter
 from tests.status.crashes import crashed
 from tests.status.dashboard.cibs import site
 from tests.status.replicated import BLOCKED, DISCONNECTED, PAUSED, UNKNOWN, WELL, database, reports
-from tests.status.why.situations import location, standby_node
+from tests.why.situations import location, standby_node
 
 NOW = int(time.time())
 WEB, RUNNING = primitive("web"), state(1, ran("web")) + state(2)

@@ -18,11 +18,11 @@ from textual.widgets import Static
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change, change_between
+from hashell.history.replay import Replay
 from hashell.model.diagnostics import HashellError
 from hashell.model.votes import Votes
 from hashell.operations.actions import Action
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
-from hashell.status.history.replay import Replay
 from hashell.status.membership.ring_status import LinkView, RingView
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ProgressCallback

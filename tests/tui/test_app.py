@@ -17,7 +17,6 @@ from textual.worker import WorkerFailed
 from hashell.client.sources import FileSource
 from hashell.client.undo.history_file import Record
 from hashell.model.text.xml_format import pretty
-from hashell.status.why.detail_report import DetailReport
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.clusters import parse_target
 from hashell.tui.key_handlers import view_actions
@@ -26,6 +25,7 @@ from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.startup import build
 from hashell.tui.widgets.grid import Grid
 from hashell.tui.widgets.wrapped_text import WrappedText
+from hashell.why.detail_report import DetailReport
 from tests.status.clusters import cluster
 from tests.support.patience import DEADLINE
 from tests.tui.stage import Stage, drawn, header, key_event, press, rows, text_of, until

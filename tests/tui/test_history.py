@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hashell.status.history.replay import replay_in
+from hashell.history.replay import replay_in
 from hashell.tui.history.loader import HistoryLoader
 from hashell.tui.history.screen import HistoryScreen
 from hashell.tui.screens.pages import Page

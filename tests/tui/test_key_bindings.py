@@ -11,10 +11,10 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Label
 
+from hashell.history.history_files import stored_records
+from hashell.history.replay import Replay
 from hashell.model.text.xml_format import pretty
 from hashell.operations.actions import Action
-from hashell.status.history.history_files import stored_records
-from hashell.status.history.replay import Replay
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ProgressCallback
 from hashell.tui.config_editor.pages import FencingScreen

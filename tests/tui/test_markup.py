@@ -12,10 +12,10 @@ from textual.widgets import OptionList
 import hashell.tui
 from hashell.client.diagnostics import failed
 from hashell.operations.actions import Action
-from hashell.status.why.detail_report import DetailReport
 from hashell.tui.cluster_changes.executor import ProgressCallback
 from hashell.tui.screens.dialogs import Choose
 from hashell.tui.screens.object_details import ObjectDetails
+from hashell.why.detail_report import DetailReport
 from tests.status.clusters import cluster
 from tests.tui.config_editor.desk import shown
 from tests.tui.stage import Stage, press, until

@@ -8,9 +8,9 @@ import pytest
 from lxml import etree
 
 from hashell.client.sources import FileSource
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources.clusters import target_for_source
 from hashell.tui.panes.detail_pane import Beside

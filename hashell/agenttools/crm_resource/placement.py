@@ -14,6 +14,7 @@ from hashell.agenttools.output import Output
 from hashell.grammar.editable_cib import Cib
 from hashell.model.values.scalars import boolean
 from hashell.model.values.scores import score_text
+from hashell.overview.crm_mon.xml_resources import bool_text
 from hashell.stack.pengine import (
     INF,
     Colocation,
@@ -25,7 +26,6 @@ from hashell.stack.pengine import (
     parse_role,
     unpack_constraint_section,
 )
-from hashell.status.crm_mon.xml_resources import bool_text
 from hashell.status.dashboard.board_builder import read_status
 from hashell.status.listing.outline import Outline
 

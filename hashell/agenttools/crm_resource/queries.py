@@ -105,8 +105,8 @@ def _print_xml(cib: Cib, given: argparse.Namespace, out: Output) -> None:
 
 
 def _add_states(status: WorkingSet, resources: list[Resource], parent: etree._Element) -> None:
-    from hashell.status.crm_mon.facts import Facts
-    from hashell.status.crm_mon.xml_resources import add_resource
+    from hashell.overview.crm_mon.facts import Facts
+    from hashell.overview.crm_mon.xml_resources import add_resource
 
     facts = Facts(ws=status, cib=status.cib, display=Display(pending=True), now=status.now.epoch(), request="")
     for resource in resources:

@@ -16,13 +16,13 @@ from hashell.lightclass import replace
 from hashell.model.events import Event
 from hashell.model.query.agent import is_fence_agent
 from hashell.model.values.ids import base_name
+from hashell.overview.live.event_detection import add_start_times, problem_identity
 from hashell.server.console.actions import Menus
 from hashell.status.dashboard.board import Board, NodeView, ResourceView
 from hashell.status.dashboard.notices import format_problem_count, list_findings, notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot, TicketView
-from hashell.status.live.event_detection import add_start_times, problem_identity
 
 _NODE_TONES = {"online": "ok", "pending": "busy", "offline": "bad", "UNCLEAN": "bad", "unknown": "unknown"}
 _REPLICATED = ("clone", "promotable", "bundle")

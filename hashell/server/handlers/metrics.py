@@ -14,10 +14,10 @@ from hashell.client.sources import Source
 from hashell.exporter.cluster_metrics import pacemaker_families
 from hashell.exporter.collector import ClusterCollector
 from hashell.model.cib.hidden_parts import Hidden, read_hidden
+from hashell.overview.crm_mon.facts import facts_of
 from hashell.server.request_context import SERVICES, current_view, run_blocking
 from hashell.server.responses import HttpError
 from hashell.server.views import View
-from hashell.status.crm_mon.facts import facts_of
 from hashell.status.listing.display import Display
 
 

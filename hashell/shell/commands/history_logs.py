@@ -13,6 +13,12 @@ from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.sources import Source, find_source
+from hashell.history import legacy_logs
+from hashell.history.fetcher import FetchResult, Progress
+from hashell.history.history_files import Records, read_input, stored_records
+from hashell.history.live_records import LiveRecords, live_records
+from hashell.history.log_parser import LogLine
+from hashell.history.names import Names
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event, EventId
@@ -22,12 +28,6 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.dates import format_local_time
 from hashell.shell.session import Session
 from hashell.shell.voters import servers_by_id, voters_by_id
-from hashell.status.history import legacy_logs
-from hashell.status.history.fetcher import FetchResult, Progress
-from hashell.status.history.history_files import Records, read_input, stored_records
-from hashell.status.history.live_records import LiveRecords, live_records
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.names import Names
 from hashell.status.time_formats import parse_time
 
 _REMEDY = "run it as root (sudo; the other nodes: report -u root), or join the groups haclient and systemd-journal"
@@ -235,7 +235,7 @@ def events(session: Session, words: list[str]) -> None:
 
 def _print_events(session: Session, words: list[str]) -> list[Event]:
     """Print and return the cluster events selected by the arguments of `history events`."""
-    from hashell.status.history.cluster_events import merge_cluster_events
+    from hashell.history.cluster_events import merge_cluster_events
 
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
     found = session_records(session)

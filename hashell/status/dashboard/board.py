@@ -296,7 +296,7 @@ class Board:
     unpromotable: tuple[Problem, ...] = ()  #: the standbys that their scores bar, as input for `replica_problems`
     replicas: tuple[Replica, ...] = ()
     replica_problems: tuple[Problem, ...] = ()  #: those marked as notices may be over soon, and are not in the status
-    diagnoses: tuple[Problem, ...] = ()  #: causes and tried remedies, from `hashell.status.diagnosis`
+    diagnoses: tuple[Problem, ...] = ()  #: causes and tried remedies, from `hashell.overview.diagnosis`
     start_alone: StartAloneView | None = None  # of the queried node, while its only peer is absent
     storage: tuple[StorageReport, ...] = ()
     faults: tuple[ActiveFault, ...] = ()

@@ -18,8 +18,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.operation.digest import parameters_digest
 from hashell.model.query import Attributes, CibQuery
 from hashell.model.text.xml_format import xpath_literal
+from hashell.prediction.forecast import Forecast, forecast_of
 from hashell.status.membership.lease_view import read_expired_leases
-from hashell.status.simulation.forecast import Forecast, forecast_of
 
 # Parameters in which virtual IP agents take their address.
 _ADDRESSES = ("ip", "ipv6addr")

@@ -19,16 +19,16 @@ from hashell.operations.harm import NO_QUORUM, Harm, Risk, find_named_hazards
 from hashell.operations.node_loss import find_members, without_nodes
 from hashell.operations.risks import find_risks
 from hashell.operations.runner import find_action_risks
+from hashell.prediction.cleanup import without_failures
+from hashell.prediction.impact import describe_no_effects, effects, format_name_list
+from hashell.prediction.outages import describe_partition_risk, fencing_warnings_for_stop
+from hashell.prediction.recorder import as_if_down, as_if_up
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.lease_view import read_expired_leases
 from hashell.status.membership.ring_status import RingView
-from hashell.status.simulation.cleanup import without_failures
-from hashell.status.simulation.impact import describe_no_effects, effects, format_name_list
-from hashell.status.simulation.outages import describe_partition_risk, fencing_warnings_for_stop
-from hashell.status.simulation.recorder import as_if_down, as_if_up
-from hashell.status.why.resources import explain_resource
 from hashell.tui.cluster_changes.command_runner import dry_run_command
 from hashell.tui.cluster_changes.lockout import CibPrediction, predict_lockout
+from hashell.why.resources import explain_resource
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

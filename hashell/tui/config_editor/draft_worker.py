@@ -21,8 +21,8 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.parse.parser import CrmParser
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
+from hashell.prediction.impact import format_name_list
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.impact import format_name_list
 from hashell.tui.draft.conflicts import DraftConflict
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.store import ResumedDraft

@@ -25,8 +25,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 from hashell.model.values.dates import format_local_time
+from hashell.prediction.impact import format_name_list
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.simulation.impact import format_name_list
 from hashell.tui.themes import palette
 from hashell.tui.widgets.grid import Grid, Row
 from hashell.tui.widgets.key_hints import KeyHints

@@ -19,9 +19,9 @@ from hashell.authoring.object_diff import changed_lines, statement_lines
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
+from hashell.prediction.forecast import Forecast
 from hashell.status.dashboard.problem import abbreviate_names
 from hashell.status.membership.lease_view import read_expired_leases
-from hashell.status.simulation.forecast import Forecast
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.config_editor.colours import difference_text, word_styles
 from hashell.tui.config_editor.draft_worker import DraftWorker

@@ -28,8 +28,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.hazards import Hazard
 from hashell.operations.fencing import FencingWatch
 from hashell.operations.harm import NO_QUORUM, find_named_hazards
+from hashell.prediction.forecast import Forecast
 from hashell.status.membership.lease_view import read_expired_leases
-from hashell.status.simulation.forecast import Forecast
 from hashell.tui.cluster_changes.lockout import Lockout, describe_lockout, fenced_local_node, ssh_server_address
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.config_editor.commit_progress import new_problems, wait_for_commit

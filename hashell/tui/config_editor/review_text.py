@@ -14,10 +14,10 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
 from hashell.operations.risks import find_commit_risks
+from hashell.prediction.forecast import Forecast
+from hashell.prediction.impact import format_name_list
+from hashell.prediction.lost_services import find_affected_services
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.simulation.forecast import Forecast
-from hashell.status.simulation.impact import format_name_list
-from hashell.status.simulation.lost_services import find_affected_services
 from hashell.tui.config_editor.colours import difference_text
 from hashell.tui.config_editor.key_bindings import with_editor_keys
 from hashell.tui.draft.draft import Finding

@@ -10,9 +10,9 @@ from typing import Any
 from lxml import etree
 
 from hashell.model.text.typed_json import from_json, to_json
+from hashell.prediction.forecast import Forecast
 from hashell.stack.launcher import python_command
 from hashell.status.membership.ring_status import RingView
-from hashell.status.simulation.forecast import Forecast
 from hashell.tui.child_process import kill_child, start_child
 
 # If ACLs hide part of the configuration, a preview of the rest would be wrong.
@@ -30,7 +30,7 @@ class SimulationProcess:
     async def begin(self) -> None:
         """Start the child process that runs scheduler simulations, unless it is already running."""
         if self._process is None:
-            self._process = await start_child(python_command("hashell.status.simulation.forecast"))
+            self._process = await start_child(python_command("hashell.prediction.forecast"))
 
     async def ask(
         self, question: str, cib: etree._Element, silent: Collection[int] = (), ring: RingView | None = None

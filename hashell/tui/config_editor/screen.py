@@ -13,7 +13,7 @@ from hashell.authoring.forms.factory import form_of, new_form
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.status.simulation.impact import format_name_list
+from hashell.prediction.impact import format_name_list
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.config_editor.conflict_dialog import ConflictDialog
 from hashell.tui.config_editor.constraint_commands import ConstraintCommands

@@ -14,14 +14,14 @@ from hashell.client.diagnostics import Refused
 from hashell.client.factory import open_cluster
 from hashell.client.host import local_hostname, read_local_conf
 from hashell.client.sources import FileSource, LiveSource, Source, embedded_nodes, find_source, is_crm_file
+from hashell.history.replay import Replay, replay_in, replay_of
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.operations.fencing import FencingReasons
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.status.daemon_queries import DaemonWatch
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.history.replay import Replay, replay_in, replay_of
-from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.data_sources.feed import SnapshotSource
 from hashell.tui.data_sources.health_watch import HealthWatch

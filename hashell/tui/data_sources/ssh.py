@@ -19,11 +19,11 @@ from hashell.client.ssh import choose_login
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.values.scalars import integer
+from hashell.overview.live.frames import Frames, decode_state, fencing_of
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import ANSWER_SECONDS
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.live.frames import Frames, decode_state, fencing_of
-from hashell.status.live.snapshot_reader import Reader
 
 PREFIX = "ssh:"
 # Sends a heartbeat every half second, because the monitor reports a gap of one second. It also pings the DC in the

@@ -17,9 +17,9 @@ from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.client.fencing.history import FencingEvent
+from hashell.history.live_records import PERIOD
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.notices import format_problem_count
-from hashell.status.history.live_records import PERIOD
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.history.filters import HistoryFilter, filter_choices, parts_of
 from hashell.tui.history.loader import HistoryLoader, history_location

@@ -10,11 +10,10 @@ from typing import TYPE_CHECKING, TypeVar
 from textual.widgets import Input, TabbedContent
 
 from hashell.model.diagnostics import HashellError
+from hashell.prediction.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease_view import expected_lease
-from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.detail_report import DetailReport
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.key_bindings import GLOSSARY, help_lines, with_key
 from hashell.tui.key_handlers.cluster_actions import ClusterActions
@@ -23,6 +22,7 @@ from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.screens.pages import Help, Page
 from hashell.tui.table_rows.details import explain_row, failed_since_change, is_all_nodes_row
 from hashell.tui.widgets.grid import Row
+from hashell.why.detail_report import DetailReport
 
 if TYPE_CHECKING:
     from lxml import etree

@@ -12,16 +12,16 @@ from textual.containers import Horizontal
 from textual.timer import Timer
 from textual.widget import Widget
 
+from hashell.history.history_files import Records
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.history.history_files import Records
-from hashell.status.why.detail_report import DetailReport, build_resource_details
 from hashell.tui.table_rows.details import explain_non_resource, is_all_nodes_row, is_resource_row
 from hashell.tui.widgets.grid import Row
 from hashell.tui.widgets.wrapped_text import render_lines
+from hashell.why.detail_report import DetailReport, build_resource_details
 
 # Minimum height at which the pane is shown.
 MIN_PANE_HEIGHT = 5

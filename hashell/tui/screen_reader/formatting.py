@@ -7,10 +7,10 @@ from collections.abc import Iterator, Sequence
 from hashell.grammar.constraint_text.dependencies import sentences_in
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
+from hashell.overview.live.event_detection import problem_identity
 from hashell.status.dashboard.board import Board, ResourceView
 from hashell.status.dashboard.pending_starts import group_pending_starts
 from hashell.status.dashboard.problem import Problem
-from hashell.status.live.event_detection import problem_identity
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import cluster_warnings
 from hashell.tui.panes.tabs import COLUMNS, rows_of

@@ -14,12 +14,11 @@ from hashell.client.user_identity import describe_user
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_command
 from hashell.operations.actions import edit_copy
+from hashell.prediction.what_if import WhatIfResult, fail_resource, lose_node
 from hashell.status.dashboard.notices import format_problem_count
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.membership.lease_view import expected_lease
-from hashell.status.simulation.what_if import WhatIfResult, fail_resource, lose_node
-from hashell.status.why.detail_report import DetailReport, build_node_details, build_resource_details
 from hashell.tui.cluster_changes.command_runner import classify_command
 from hashell.tui.cluster_changes.preview import (
     PlannedChange,
@@ -45,6 +44,7 @@ from hashell.tui.screen_reader.formatting import (
 )
 from hashell.tui.screens.commit_confirm import PendingRollback
 from hashell.tui.search.completion import CommandCompletions
+from hashell.why.detail_report import DetailReport, build_node_details, build_resource_details
 
 if TYPE_CHECKING:
     from hashell.tui.cluster_changes.executor import ClusterChangeExecutor, ProgressCallback

@@ -15,10 +15,10 @@ from textual.widgets import Label, OptionList
 from textual.widgets.option_list import Option
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.why.detail_report import DetailReport
 from hashell.tui.screens.pages import PAGE_CSS
 from hashell.tui.widgets.key_hints import KeyHints
 from hashell.tui.widgets.wrapped_text import WrappedText
+from hashell.why.detail_report import DetailReport
 
 # Pause between updates: a multiple of the CPU time used, and a minimum in seconds.
 _REST, _LEAST = 4.0, 0.5

@@ -6,12 +6,13 @@ import re
 from collections.abc import Callable, Sequence
 
 from hashell.client.undo.change import Change
+from hashell.history.history_files import Records
+from hashell.history.replay import Replay
 from hashell.model.values.ids import base_name
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.snapshot import Snapshot
-from hashell.status.history.history_files import Records
-from hashell.status.history.replay import Replay
-from hashell.status.why.detail_report import (
+from hashell.tui.widgets.grid import Row
+from hashell.why.detail_report import (
     DetailReport,
     LogReader,
     build_element_details,
@@ -21,7 +22,6 @@ from hashell.status.why.detail_report import (
     build_resource_details,
     no_logs,
 )
-from hashell.tui.widgets.grid import Row
 
 
 def is_all_nodes_row(row: Row, node: str) -> bool:

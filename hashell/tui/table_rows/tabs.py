@@ -6,12 +6,12 @@ from collections.abc import Callable, Iterable
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.grammar.constraint_text.dependencies import sentences_in
+from hashell.history.operation_statistics import AgentTimes, OperationLog
 from hashell.model.events import Event
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.snapshot import Snapshot, TicketView
-from hashell.status.history.operation_statistics import AgentTimes, OperationLog
 from hashell.status.membership.ring_status import RingView
 from hashell.tui.widgets.grid import Row
 

@@ -16,22 +16,22 @@ from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.grammar.edit.relocation import ban
 from hashell.grammar.editable_cib import Cib
 from hashell.operations.move import Move
+from hashell.overview.live.snapshot_reader import Reader
+from hashell.prediction.fault_tolerance import FaultSimulator, Loss
+from hashell.prediction.impact import effects
+from hashell.prediction.outages import fencing_warnings_for_stop
+from hashell.prediction.plan import plan_of
+from hashell.prediction.recorder import as_if_down
+from hashell.prediction.tolerance_report import table_data, table_lines
 from hashell.shell.command_traits import classify_command
 from hashell.stack.stonithd.configuration import read_configuration
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live.snapshot_reader import Reader
-from hashell.status.simulation.fault_tolerance import FaultSimulator, Loss
-from hashell.status.simulation.impact import effects
-from hashell.status.simulation.outages import fencing_warnings_for_stop
-from hashell.status.simulation.plan import plan_of
-from hashell.status.simulation.recorder import as_if_down
-from hashell.status.simulation.tolerance_report import table_data, table_lines
 from hashell.status.time_formats import host_now
-from hashell.status.why.nodes import explain_node
-from hashell.status.why.resources import explain_resource
 from hashell.tui.cluster_changes.preview import forecast_command
 from hashell.tui.config_editor.object_context import describe_fencing
+from hashell.why.nodes import explain_node
+from hashell.why.resources import explain_resource
 from tests.grammar.constraint_text.constraints import configured
 from tests.shell.runningcib import let_run
 from tests.support.hashellcommand import Hashell

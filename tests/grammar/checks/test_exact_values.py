@@ -8,7 +8,7 @@ import pytest
 from lxml import etree
 
 from hashell import api
-from hashell.status.simulation.plan import schedule_cib
+from hashell.prediction.plan import schedule_cib
 from tests.support.hashellcommand import Hashell
 
 DUMMY = "ocf:pacemaker:Dummy"

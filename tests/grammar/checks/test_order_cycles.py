@@ -10,7 +10,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.checks.order_cycles import find_order_cycles
-from hashell.status.simulation.plan import schedule_cib
+from hashell.prediction.plan import schedule_cib
 from tests.grammar.constraint_text.constraints import configured
 from tests.support.hashellcommand import Hashell
 

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.stack.crmd.graph.transition import unpack
-from hashell.status.why.resources import explain_resource
+from hashell.why.resources import explain_resource
 from tests.simulation.policy import decide
 from tests.stack.crmd.holds.cibs import ELSEWHERE, EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
 

@@ -23,7 +23,7 @@ ALLOWED = {
     ),
     "wizards for one workload": ("deploy/preparation/nfs.py", "deploy/preparation/postgresql.py"),
     "help text": ("shell/command_definitions/resource.py",),
-    "log parsing": ("analysis/doubts.py", "status/history/evidence.py", "status/history/log_clues.py"),
+    "log parsing": ("analysis/doubts.py", "history/evidence.py", "history/log_clues.py"),
     "secret redaction, which knows the clients' command lines": ("model/secrets.py",),
 }  # fmt: skip
 #: A whole word that is not part of a path, a package or a unit, such as /dev/drbd, drbd-utils or drbd.service.

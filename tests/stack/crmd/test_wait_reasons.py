@@ -8,8 +8,8 @@ from lxml import etree
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.stack.crmd.state_tables import State
 from hashell.status.dashboard.dc_waits import wait_notices, wait_problems
-from hashell.status.why.dc_waits import add_waits
-from hashell.status.why.resources import explain_resource
+from hashell.why.dc_waits import add_waits
+from hashell.why.resources import explain_resource
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.sites import pairs

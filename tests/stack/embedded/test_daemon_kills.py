@@ -12,8 +12,8 @@ from lxml import etree
 from hashell.client.faults import read_faults
 from hashell.client.sources import LiveSource
 from hashell.model.faults import ATTRIBUTE
+from hashell.overview.live.snapshot_reader import read_current_status
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live.snapshot_reader import read_current_status
 from tests.stack.embedded.website import Stage, Watch, is_served, stage
 from tests.support.patience import until
 

@@ -12,7 +12,7 @@ from hashell.stack.pengine.decision_log import Kind, Ledger
 from hashell.stack.pengine.enums import INF
 from hashell.stack.pengine.working_set import WorkingSet
 from tests.stack.pengine.cibs import NOW, cib, clone, primitive, ran, resource, state
-from tests.status.why.situations import Situation, situations
+from tests.why.situations import Situation, situations
 
 SITUATIONS = situations()
 

@@ -7,8 +7,8 @@ from lxml import etree
 
 from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
 from hashell.model.values.dates import from_epoch
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.stack.pengine import schedule
-from hashell.status.simulation.resulting_cib import cib_after_transition
 from tests.operations.site import FENCING, Site, prop
 from tests.shell.runningcib import let_run
 

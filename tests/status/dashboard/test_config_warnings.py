@@ -9,11 +9,11 @@ from lxml import etree
 
 from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import parse
-from hashell.status import assembly
+from hashell.overview import assembly
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard import config_warnings
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.live.snapshot_reader import Reader
 from tests.stack.pengine.cibs import cib, ran, state
 from tests.status.dashboard.cibs import site
 

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.lightclass import replace
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
-from hashell.status.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.facts import facts_of
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of

@@ -8,9 +8,9 @@ from lxml import etree
 from hashell.model.hints import commands_in
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.why import explain
+from hashell.why import explain
 from tests.stack.pengine.cibs import cib, primitive, ran, state, table
-from tests.status.why.situations import failcount, failed
+from tests.why.situations import failcount, failed
 
 PARAMETERS = {"ip": "192.0.2.9", "port": "8085", "nic": "svc0", "statusurl": "http://me:hush@web/", "password": "hush"}
 

@@ -16,8 +16,8 @@ from hashell.status.metrics import collect_metrics
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.dashboard.cibs import dead, with_meta, without
-from tests.status.why.situations import failcount, failed
 from tests.support.hashellcommand import Hashell
+from tests.why.situations import failcount, failed
 
 NOW = 1_700_000_100.0
 

@@ -12,6 +12,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.model.events import EventId
 from hashell.model.hints import Advice
 from hashell.operations.actions import Action
+from hashell.overview.live.event_detection import add_start_times, events_between
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.notices import (
@@ -24,13 +25,12 @@ from hashell.status.dashboard.notices import (
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
-from hashell.status.live.event_detection import add_start_times, events_between
-from hashell.status.why.detail_report import build_resource_details
-from hashell.status.why.nodes import explain_node
-from hashell.status.why.resources import explain_resource
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import header_text
 from hashell.tui.table_rows.board import Folds, board_columns, board_rows
+from hashell.why.detail_report import build_resource_details
+from hashell.why.nodes import explain_node
+from hashell.why.resources import explain_resource
 from tests.status.clusters import _op, cluster
 from tests.status.dashboard.cibs import dead, with_meta, without
 from tests.tui.stage import Stage

@@ -9,8 +9,9 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.text.xml_format import parse
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.crm_mon.report import full_report
+from hashell.overview.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.report import full_report
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState
@@ -19,7 +20,6 @@ from hashell.status.dashboard.pending_starts import GRACE, group_pending_starts,
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot
 from hashell.status.listing.display import Display
-from hashell.status.live.snapshot_reader import Reader
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import header_text
 from tests.stack.pengine.cibs import cib, clone, entry, group, primitive, ran, state

@@ -13,21 +13,21 @@ from hashell.client.fencing.gaps import FencingGap
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.rolling_markers import RollingMarker
 from hashell.model.unresponsive_daemons import ATTRIBUTE, format_unresponsive
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.crm_mon.report import full_report, status_report
+from hashell.overview.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.report import full_report, status_report
+from hashell.overview.live.event_detection import add_start_times
 from hashell.status.dashboard.board import Board, NodeView
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import snapshot_of
 from hashell.status.listing.display import Display
-from hashell.status.live.event_detection import add_start_times
-from hashell.status.why.detail_report import build_resource_details
-from hashell.status.why.nodes import explain_node
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import cluster_summary_text, header_text
 from hashell.tui.screen_reader.formatting import summary
 from hashell.tui.screens.cluster_list import cluster_row
 from hashell.tui.table_rows.board import Folds, board_rows
+from hashell.why.detail_report import build_resource_details
+from hashell.why.nodes import explain_node
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.support.hashellcommand import Hashell

@@ -15,8 +15,8 @@ from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.replicas import SETTLING_SECONDS
-from hashell.status.why import build_explanation
-from hashell.status.why.promotion import add_replicas
+from hashell.why import build_explanation
+from hashell.why.promotion import add_replicas
 from tests.stack.pengine.cibs import NOW
 from tests.status.replicated import BLOCKED, CONNECTING, DISCONNECTED, PAUSED, UNKNOWN, WELL, database, reports
 

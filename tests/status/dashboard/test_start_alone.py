@@ -10,14 +10,14 @@ from lxml import etree
 from hashell.health.unblock import may_peer_start_alone
 from hashell.lightclass import replace
 from hashell.model.survivor_record import SurvivorRecord, SurvivorState
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.crm_mon.report import full_report
+from hashell.overview.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.report import full_report
+from hashell.overview.live.event_detection import problem_identity
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.start_alone import list_start_alone_notices, list_start_alone_problems
 from hashell.status.listing.display import Display
-from hashell.status.live.event_detection import problem_identity
 from hashell.status.membership.absent_nodes import Absence, Membership
 from hashell.status.membership.start_alone import StartAloneView, assess_start_alone
 from tests.model.two_nodes import HOLDER, build_cib

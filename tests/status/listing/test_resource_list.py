@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.status.crm_mon.facts import facts_of
-from hashell.status.crm_mon.report import status_report
+from hashell.overview.crm_mon.facts import facts_of
+from hashell.overview.crm_mon.report import status_report
 from hashell.status.listing.display import Display
 from tests.stack.pengine.cibs import NOW, cib, clone, group, options, primitive, ran, state
 

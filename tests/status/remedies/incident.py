@@ -12,8 +12,8 @@ from pathlib import Path
 from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.operations.actions import Action
+from hashell.overview.assembly import assemble_status
 from hashell.server.console.actions import Menus
-from hashell.status.assembly import assemble_status
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.daemon_state import DaemonState

@@ -10,8 +10,8 @@ from hashell.model.operation.digest import parameters_digest
 from hashell.operations.actions import Action
 from hashell.settings import NodeSettings
 from hashell.tui.cluster_changes.lockout import Lockout, describe_lockout, fenced_local_node, predict_lockout
+from tests.prediction.forecasts import predict
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
-from tests.status.simulation.forecasts import predict
 
 
 def test_who_would_have_his_own_node_fenced_is_told_its_name() -> None:

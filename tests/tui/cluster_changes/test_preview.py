@@ -13,10 +13,10 @@ from hashell.grammar.edit.nodes import set_transient
 from hashell.operations.actions import Action
 from hashell.shell.command_traits import classify_command
 from hashell.status.dashboard.snapshot import snapshot_of
-from hashell.status.why.detail_report import build_node_details
 from hashell.tui.cluster_changes.preview import forecast, forecast_command, forecast_undo
+from hashell.why.detail_report import build_node_details
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
-from tests.status.why.situations import location
+from tests.why.situations import location
 
 
 @pytest.mark.parametrize("command", ["cluster start n2", "cluster start"])

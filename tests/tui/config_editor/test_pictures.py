@@ -10,8 +10,8 @@ from lxml import etree
 from textual.pilot import Pilot
 
 from hashell.client.sources import FileSource
-from hashell.status.simulation.recorder import as_if_up
-from hashell.status.simulation.simulator import Request, Simulation
+from hashell.prediction.recorder import as_if_up
+from hashell.prediction.simulator import Request, Simulation
 from hashell.status.time_formats import host_now
 from hashell.tui.app import Monitor
 from hashell.tui.config_editor.screen import Studio

@@ -15,8 +15,8 @@ import pytest
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.xml_format import pretty
 from hashell.model.unresponsive_daemons import CONTROLLER
+from hashell.overview.live.snapshot_reader import Reader
 from hashell.status.dashboard.daemon_state import DaemonState
-from hashell.status.live.snapshot_reader import Reader
 from hashell.tui import status_stream
 from hashell.tui.app import Monitor
 from hashell.tui.data_sources import ssh

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hashell.grammar.diagnostics import CheckWarning, NoNetwork
-from hashell.status.simulation.forecast import node_loss_table
+from hashell.prediction.forecast import node_loss_table
 from hashell.tui.draft.draft import Finding
 from hashell.tui.draft.unstartable_resources import find_unstartable, with_unstartable_stopped
 from tests.grammar.constraint_text.constraints import configured

@@ -15,6 +15,7 @@ from lxml.etree import _Element as Element
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
+from hashell.history.history_files import read_input
 from hashell.lightclass import replace
 from hashell.model.query import CibQuery
 from hashell.model.secrets import copy_redacted
@@ -22,13 +23,12 @@ from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse_document, pretty
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.shadows import with_live_status
+from hashell.prediction.trial_status import TrialStatus
 from hashell.shell.command_definitions.cibstatus import OPERATIONS, PREVIEW_WORDS, RESULTS, STATUSES
 from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 from hashell.stack.limited_reads import read_file
-from hashell.status.history.history_files import read_input
-from hashell.status.simulation.trial_status import TrialStatus
 
 
 def _simulated_status(session: Session) -> TrialStatus:
@@ -111,8 +111,8 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def _inject(session: Session, **changes: object) -> None:
-    from hashell.status.simulation.event_injection import copy_with_injections
-    from hashell.status.simulation.injections import Injections
+    from hashell.prediction.event_injection import copy_with_injections
+    from hashell.prediction.injections import Injections
 
     trial = _simulated_status(session)
     wanted = replace(Injections(), **changes)  # type: ignore[arg-type]
@@ -158,8 +158,8 @@ def op(session: Session, words: list[str]) -> None:
     Usage: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order.
     """
     from hashell.model.values.durations import interval_ms
+    from hashell.prediction.injections import parse_injection
     from hashell.shell.commands.resource.control import parse_interval_argument
-    from hashell.status.simulation.injections import parse_injection
 
     name, _, interval = words[0].partition(":")
     if name not in OPERATIONS:
@@ -227,7 +227,7 @@ def _parse_op_arguments(words: list[str], nodes: list[str]) -> tuple[int, int | 
 
 def run(session: Session, words: list[str]) -> None:
     """Print the actions of the next transition for the simulated status."""
-    from hashell.status.simulation.plan import plan_of
+    from hashell.prediction.plan import plan_of
 
     check_preview_words("cibstatus", "run", words)
     cib = _simulated_status(session).cib
@@ -245,7 +245,7 @@ def check_preview_words(level: str, command: str, words: list[str]) -> None:
 
 def print_scores(session: Session, cib: Element, words: list[str], silent: tuple[()] | None = ()) -> None:
     """Print the scores and the utilization, if the words ask for them. `silent` is as for `score_lines`."""
-    from hashell.status.simulation.plan import score_lines
+    from hashell.prediction.plan import score_lines
 
     if {"scores", "utilization"} & set(words):
         for line in score_lines(cib, silent, scores="scores" in words, utilization="utilization" in words):
@@ -254,7 +254,7 @@ def print_scores(session: Session, cib: Element, words: list[str], silent: tuple
 
 def simulate(session: Session, words: list[str]) -> None:
     """Print every action of the next transition in order, and the resulting status."""
-    from hashell.status.simulation.simulator import Request, Simulation
+    from hashell.prediction.simulator import Request, Simulation
     from hashell.status.time_formats import host_now
 
     check_preview_words("cibstatus", "simulate", words)

@@ -385,7 +385,7 @@ def import_(session: Session, words: list[str]) -> None:
 
 def import_shadow(session: Session, source: Path, name: str) -> None:
     """Create a shadow CIB from a saved scheduler input or another CIB file. Raises HashellError."""
-    from hashell.status.history.history_files import read_input
+    from hashell.history.history_files import read_input
 
     _write(shadow_path(session, name), read_input(source), True)
     _record_base(session, shadow_path(session, name), None)

@@ -12,6 +12,7 @@ from hashell.client.host import Host, all_hosts, chosen_hosts
 from hashell.deploy.corosync import conf_updates
 from hashell.deploy.corosync.conf_validation import conf_warnings
 from hashell.deploy.setup_plan import Plan, execute_plan
+from hashell.history.history_files import logs_of
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import encode_text
 from hashell.model.text.input_limits import MAX_TEXT_BYTES
@@ -25,7 +26,6 @@ from hashell.shell.timing_warnings import confirm_conf_timing
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.line_syntax import decode_conf, is_portable
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.status.history.history_files import logs_of
 
 _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 

@@ -10,6 +10,8 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, chosen_hosts
 from hashell.client.voters import resource_hosts
 from hashell.deploy.rolling_upgrade import main_loop
+from hashell.history.live_records import LiveRecords
+from hashell.history.names import Names
 from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
 from hashell.model.fencing_proofs import read_proofs
 from hashell.operations.drill import (
@@ -23,13 +25,11 @@ from hashell.operations.drill import (
 )
 from hashell.operations.node_loss import read_votes
 from hashell.operations.rolling_job import WatchedCluster
+from hashell.prediction.fault_tolerance import Places
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.lifecycle import open_embedded
 from hashell.shell.commands.history_logs import refresh_records, resolve_log_names
 from hashell.shell.session import Session
-from hashell.status.history.live_records import LiveRecords
-from hashell.status.history.names import Names
-from hashell.status.simulation.fault_tolerance import Places
 
 if TYPE_CHECKING:
     from hashell.stack.embedded.cluster import EmbeddedCluster

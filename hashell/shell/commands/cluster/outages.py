@@ -20,9 +20,9 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+    from hashell.prediction.outages import PredictedOutage
     from hashell.status.membership.queries import Quorum
     from hashell.status.membership.ring_status import RingView
-    from hashell.status.simulation.outages import PredictedOutage
 
 
 def confirm_stop(session: Session, names: Sequence[str]) -> bool:
@@ -30,7 +30,7 @@ def confirm_stop(session: Session, names: Sequence[str]) -> bool:
 
     Return False if the effect cannot be predicted because no cluster is running here.
     """
-    from hashell.status.simulation.outages import describe_stop_risk, fencing_warnings_for_stop
+    from hashell.prediction.outages import describe_stop_risk, fencing_warnings_for_stop
 
     if session.has_agreed:
         return True
@@ -131,7 +131,7 @@ def confirm_removal(session: Session, names: Sequence[str], deletions: str = "",
 
 
 def _describe_removal(session: Session, names: Sequence[str]) -> str:
-    from hashell.status.simulation.outages import describe_partition_risk
+    from hashell.prediction.outages import describe_partition_risk
 
     try:
         cib = _fetch_cib(session)

@@ -121,7 +121,7 @@ class SessionCluster:
         return next((node.state for node in self._session.board().nodes if node.name == name), "unknown")
 
     def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
-        from hashell.status.simulation.outages import check_leaves_nothing
+        from hashell.prediction.outages import check_leaves_nothing
 
         check_leaves_nothing(cib, node)
 

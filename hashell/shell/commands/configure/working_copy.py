@@ -292,7 +292,7 @@ def _expect_loaded(session: Session) -> None:
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:
-    from hashell.status.simulation.cleanup import plan_after_cleanup
+    from hashell.prediction.cleanup import plan_after_cleanup
 
     space = session.workspace
     cib = with_live_status(session, space.outcome(replace=replace))
@@ -366,8 +366,8 @@ def leave(session: Session) -> bool:
 
 
 def ptest(session: Session, words: list[str]) -> None:
+    from hashell.prediction.cleanup import plan_after_cleanup
     from hashell.shell.commands.cib.cibstatus import check_preview_words, print_scores, with_trial_status
-    from hashell.status.simulation.cleanup import plan_after_cleanup
 
     check_preview_words("configure", "ptest", words)
     cib = with_trial_status(session, session.workspace.outcome())

@@ -17,6 +17,11 @@ from pathlib import Path
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host
+from hashell.history.cache import create_process_dir
+from hashell.history.fetcher import FetchRequest, FetchResult, HistoryFetcher
+from hashell.history.live_records import hosts_with_records, named_hosts
+from hashell.history.log_parser import Clock, clip_log
+from hashell.history.report_redaction import redact_report
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import SECRET_NAMES, redact_named_values
@@ -30,11 +35,6 @@ from hashell.shell.commands.history_logs import cluster_source, progress, warn_o
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.global_options import version_text
 from hashell.shell.session import Session
-from hashell.status.history.cache import create_process_dir
-from hashell.status.history.fetcher import FetchRequest, FetchResult, HistoryFetcher
-from hashell.status.history.live_records import hosts_with_records, named_hosts
-from hashell.status.history.log_parser import Clock, clip_log
-from hashell.status.history.report_redaction import redact_report
 from hashell.status.time_formats import parse_time
 
 # The commands to run on each host, by the name of their output file. `ps` omits arguments, which may be passwords.
@@ -186,8 +186,8 @@ def _trim_logs(answer: FetchResult, options: ReportOptions) -> None:
 def _write_cluster_state(session: Session, top: Path, options: ReportOptions) -> None:
     """Write the report's description and, if the cluster is running, its status, configuration and health."""
     from hashell.grammar.configuration import Configuration
-    from hashell.status.crm_mon.facts import gather
-    from hashell.status.crm_mon.report import status_report
+    from hashell.overview.crm_mon.facts import gather
+    from hashell.overview.crm_mon.report import status_report
     from hashell.status.listing.display import Display
 
     # `crm history` recognizes a report directory by this file.

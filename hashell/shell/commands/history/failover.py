@@ -5,13 +5,13 @@ from __future__ import annotations
 from hashell.analysis.failover import Failover, read_failovers
 from hashell.analysis.failover_text import render_timeline
 from hashell.client.diagnostics import failed
+from hashell.history.history_files import Records, read_input
+from hashell.history.membership_changes import NOTIFY_SECONDS, name_requester, read_fenced
+from hashell.history.names import Names
 from hashell.model.cib.node_kinds import remote_nodes
 from hashell.model.values.dates import format_local_time
 from hashell.shell.commands.history_logs import describe_period, resolve_log_names, session_records
 from hashell.shell.session import Session
-from hashell.status.history.history_files import Records, read_input
-from hashell.status.history.membership_changes import NOTIFY_SECONDS, name_requester, read_fenced
-from hashell.status.history.names import Names
 
 _RELATED_LOSS_SECONDS = 300.0  #: seconds
 

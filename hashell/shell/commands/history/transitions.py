@@ -8,6 +8,8 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.grammar.configuration import Configuration
+from hashell.history.history_files import PeInput, Records, read_input
+from hashell.history.transition_log import TransitionLog, find_start, is_step, tags
 from hashell.model.secrets import list_secret_values, redact_log_line, redact_tree
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
@@ -16,8 +18,6 @@ from hashell.shell.commands.cib.cibstatus import print_scores
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.stack.limited_reads import read_file
-from hashell.status.history.history_files import PeInput, Records, read_input
-from hashell.status.history.transition_log import TransitionLog, find_start, is_step, tags
 
 
 def peinputs(session: Session, words: list[str]) -> None:
@@ -52,7 +52,7 @@ def peinputs(session: Session, words: list[str]) -> None:
 
 
 def transitions(session: Session, words: list[str]) -> None:
-    from hashell.status.simulation.plan import plan_of
+    from hashell.prediction.plan import plan_of
 
     for one in session_records(session).inputs():
         session.out(f"{_head(one)}  {plan_of(read_input(one.path), None).summary()}")
@@ -94,7 +94,7 @@ def transition(session: Session, words: list[str]) -> None:
 
 
 def _show_transition(session: Session, found: Records, one: PeInput, words: list[str]) -> None:
-    from hashell.status.simulation.plan import plan_of
+    from hashell.prediction.plan import plan_of
 
     cib = read_input(one.path)
     session.out(_head(one).rstrip())
@@ -133,7 +133,7 @@ def _show_dot(session: Session, one: PeInput) -> None:
 
 
 def _dot(one: PeInput) -> str:
-    from hashell.status.simulation.plan import transition_dot
+    from hashell.prediction.plan import transition_dot
 
     return transition_dot(read_input(one.path))
 
@@ -156,7 +156,7 @@ def graph(session: Session, words: list[str]) -> None:
 
 def latest(session: Session, words: list[str]) -> None:
     """Print the latest transition that had actions, with its events."""
-    from hashell.status.simulation.plan import plan_of
+    from hashell.prediction.plan import plan_of
 
     found = session_records(session)
     for one in reversed(found.inputs()):

@@ -106,7 +106,7 @@ def status(session: Session, words: list[str]) -> None:
     if words:
         locate(session, words)
         return
-    from hashell.status.crm_mon.report import list_of_resources
+    from hashell.overview.crm_mon.report import list_of_resources
 
     session.output.print_report(list_of_resources(cib := session.cib().root))
     require_visible(cib, "the state of some resources")
@@ -147,7 +147,7 @@ def constraints(session: Session, words: list[str]) -> None:
 
 
 def operations(session: Session, words: list[str]) -> None:
-    from hashell.status.history.operation_formatting import operation_lines
+    from hashell.history.operation_formatting import operation_lines
 
     cib = session.cib()
     require_known(cib, words)
@@ -158,7 +158,7 @@ def operations(session: Session, words: list[str]) -> None:
 
 def failcount(session: Session, words: list[str]) -> None:
     """Show, delete or set a resource's fail count on a node."""
-    from hashell.status.history.operation_formatting import failcount_of, failcounts
+    from hashell.history.operation_formatting import failcount_of, failcounts
 
     name, verb, node = words[0], words[1], words[2]
     usage = "failcount RESOURCE show NODE | delete NODE [OPERATION [INTERVAL]] | set NODE VALUE [OPERATION [INTERVAL]]"
@@ -201,7 +201,7 @@ def parse_interval_argument(word: str) -> int:
 
 def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: list[str]) -> None:
     """Clear all failures of a resource on a node, or only the counts selected by `[OPERATION [INTERVAL]]`."""
-    from hashell.status.history.operation_formatting import failcounts
+    from hashell.history.operation_formatting import failcounts
 
     if words and (words[0].isdigit() or words[0] == "INFINITY"):
         words = words[1:]  # the VALUE of `set` is tolerated here
@@ -217,7 +217,7 @@ def _delete_failcount(session: Session, cib: Cib, name: str, node: str, words: l
 
 
 def scores(session: Session, words: list[str]) -> None:
-    from hashell.status.simulation.plan import score_lines
+    from hashell.prediction.plan import score_lines
 
     cib = session.cib().root
     require_visible(cib, "the placement", Hidden.SETTINGS)

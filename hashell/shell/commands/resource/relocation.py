@@ -55,7 +55,7 @@ def move(session: Session, words: Arguments) -> None:
 
 def _warn_of_failures(session: Session, name: str, node: str) -> None:
     """Warn if a recorded failure keeps a stopped resource from starting on the node."""
-    from hashell.status.why.resources import explain_resource
+    from hashell.why.resources import explain_resource
 
     if not session.board().failures:
         return

@@ -17,7 +17,7 @@ from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
-    from hashell.status.why.explanation import Explanation
+    from hashell.why.explanation import Explanation
 
 #: The options whose value may look like a keyword.
 _FILTERS = ("-I", "--include", "-U", "--exclude", "--node", "--resource")
@@ -25,10 +25,10 @@ _FILTERS = ("-I", "--include", "-U", "--exclude", "--node", "--resource")
 
 def status(session: Session, words: list[str]) -> None:
     """Print the cluster status in crm_mon's format, followed by any problems."""
-    from hashell.status.crm_mon.facts import gather, last_known_facts
-    from hashell.status.crm_mon.filters import filtered_report, select_sections
-    from hashell.status.crm_mon.options import display_of
-    from hashell.status.crm_mon.report import full_report
+    from hashell.overview.crm_mon.facts import gather, last_known_facts
+    from hashell.overview.crm_mon.filters import filtered_report, select_sections
+    from hashell.overview.crm_mon.options import display_of
+    from hashell.overview.crm_mon.report import full_report
 
     given, form = _parse(session, words)
     display = replace(display_of(given, form), lost=form != "xml")
@@ -39,7 +39,7 @@ def status(session: Session, words: list[str]) -> None:
     try:
         facts = session.connection.result_of(gather(session.cluster(), display, request))
     except HashellError as error:
-        from hashell.status.history.last_known_state import last_known
+        from hashell.history.last_known_state import last_known
 
         known = last_known(find_source(session.environ()), error)
         if known is not None:
@@ -95,8 +95,8 @@ def _parse(session: Session, words: list[str]) -> tuple[argparse.Namespace, str]
 
 def build_parser() -> argparse.ArgumentParser:
     """Return the parser for the options that `status` shares with `monitor --once` and crm_mon."""
-    from hashell.status.crm_mon.filters import add_filter_options
-    from hashell.status.crm_mon.options import add_options
+    from hashell.overview.crm_mon.filters import add_filter_options
+    from hashell.overview.crm_mon.options import add_options
 
     parser = _Options(add_help=False, prog="status")
     add_options(parser.add_argument)
@@ -136,7 +136,7 @@ def verify(session: Session, words: list[str]) -> ExitCode:
 def why(session: Session, words: list[str]) -> None:
     """Explain a resource's placement from the scheduler's recorded reasons, or explain a node's state."""
     from hashell.operations.explanations import explain_state
-    from hashell.status.why import render_explanation
+    from hashell.why import render_explanation
 
     form = session.options.form
     explanation = explain_state(session, words, thorough=form == "text")

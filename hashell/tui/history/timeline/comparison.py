@@ -9,14 +9,14 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
+from hashell.history.history_files import PeInput, read_input
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_diff
 from hashell.model.values.dates import format_local_time
+from hashell.overview.live.event_detection import events_between
+from hashell.prediction.simulator import simulate_transition
 from hashell.status.dashboard.board_builder import build_board
-from hashell.status.history.history_files import PeInput, read_input
-from hashell.status.live.event_detection import events_between
-from hashell.status.simulation.simulator import simulate_transition
 from hashell.status.time_formats import host_now
 
 # Maximum seconds between an event and the transition that it triggers.

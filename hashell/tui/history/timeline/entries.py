@@ -6,11 +6,11 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from enum import StrEnum
 
+from hashell.history.cluster_events import merge_cluster_events
+from hashell.history.log_parser import LogLine
+from hashell.history.names import Names
 from hashell.lightclass import dataclass
 from hashell.model.events import Event, EventId
-from hashell.status.history.cluster_events import merge_cluster_events
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.names import Names
 
 # Maximum difference in seconds between two sources' timestamps for the same event.
 _CLOCK_TOLERANCE = 10.0

@@ -18,16 +18,16 @@ from hashell.client.host import Host
 from hashell.client.sources import FileSource, LiveSource, Source
 from hashell.client.undo.change import Change, change_between, revert_changes
 from hashell.client.undo.history_file import Record
+from hashell.history.history_files import PeInput, Records, read_input, stored_records
+from hashell.history.live_records import LiveRecords, hosts_with_records
+from hashell.history.names import Names
+from hashell.history.replay import replay_of
 from hashell.lightclass import dataclass, field
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
+from hashell.prediction.plan import Plan, plan_of
 from hashell.settings import NodeSettings
 from hashell.status.dashboard.problem import abbreviate_names
-from hashell.status.history.history_files import PeInput, Records, read_input, stored_records
-from hashell.status.history.live_records import LiveRecords, hosts_with_records
-from hashell.status.history.names import Names
-from hashell.status.history.replay import replay_of
-from hashell.status.simulation.plan import Plan, plan_of
 from hashell.tui.history.timeline.entries import Kind, TimelineEntry, from_logs
 
 # Seconds spent analysing transitions before a batch is delivered.

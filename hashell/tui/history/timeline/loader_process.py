@@ -19,19 +19,19 @@ from typing import Any, TextIO
 from hashell.analysis.failover import find_failovers
 from hashell.analysis.failover_text import render_timeline
 from hashell.client.fencing.history import FencingEvent
+from hashell.history.history_files import PeInput, Records, read_input
+from hashell.history.log_parser import nearest_lines
+from hashell.history.transition_log import TransitionLog, is_step
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import format_local_time
-from hashell.status.history.history_files import PeInput, Records, read_input
-from hashell.status.history.log_parser import nearest_lines
-from hashell.status.history.transition_log import TransitionLog, is_step
-from hashell.status.simulation.plan import plan_of
-from hashell.status.why.fencing import describe_fencing, headline
+from hashell.prediction.plan import plan_of
 from hashell.tui.history.timeline.comparison import State, compare_states, diff_configurations, state_at
 from hashell.tui.history.timeline.entries import Kind, TimelineEntry, mention_pattern
 from hashell.tui.history.timeline.loader import TimelineLoader, open_timeline
+from hashell.why.fencing import describe_fencing, headline
 
 # Low priority, so as not to take CPU time from the cluster daemons.
 _NICE = 10

@@ -11,15 +11,15 @@ from hashell.model import scheduler_passes as shared
 from hashell.model.result_codes import ExecStatus
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import from_epoch
+from hashell.prediction.plan import schedule_cib
+from hashell.prediction.simulator import Request, Simulation
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.options import Options
 from hashell.stack.crmd.scheduler_client.orphan_bundles import Bundles
 from hashell.stack.crmd.scheduler_client.passes import PASSES, DcDraft, Phase, prepare_input
 from hashell.stack.effects import AskCib
-from hashell.status.simulation.plan import schedule_cib
-from hashell.status.simulation.simulator import Request, Simulation
-from hashell.status.why.resources import CauseTracer
+from hashell.why.resources import CauseTracer
 
 REMOTE = 'class="ocf" provider="pacemaker" type="remote"'
 DUMMY = 'class="ocf" provider="pacemaker" type="Dummy"'

@@ -8,8 +8,8 @@ from lxml import etree
 from hashell.model.cib.document import copy_tree
 from hashell.model.fencing_lease_policy import scheduler_input
 from hashell.model.wait_reasons import WaitReason
-from hashell.status.why.dc_waits import add_waits
-from hashell.status.why.explanation import Explanation
+from hashell.why.dc_waits import add_waits
+from hashell.why.explanation import Explanation
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.simulation.remotes import RemoteMachine

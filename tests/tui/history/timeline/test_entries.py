@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.history.log_parser import LogLine
+from hashell.history.names import Names
 from hashell.model.events import EventId
-from hashell.status.history.log_parser import LogLine
-from hashell.status.history.names import Names
 from hashell.tui.history.timeline.entries import Kind, TimelineEntry, age, from_logs, mention_pattern, merge_timeline
 
 

@@ -7,8 +7,8 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.undo.change import Change, change_between
+from hashell.history.history_files import PeInput
 from hashell.model.text.xml_format import pretty
-from hashell.status.history.history_files import PeInput
 from hashell.tui.history.timeline.entries import Kind
 from hashell.tui.history.timeline.loader import decisions
 from tests.status.clusters import cluster

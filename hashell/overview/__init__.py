@@ -1,0 +1,1 @@
+"""The complete status, with diagnoses and failure rates: its assembly, reports and live stream."""

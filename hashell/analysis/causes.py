@@ -19,8 +19,8 @@ from hashell.history.log_parser import LogLine
 from hashell.history.membership_changes import name_requester, read_fenced, read_joined
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
+from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
 from hashell.model.result_codes import ExecStatus, OcfCode
-from hashell.model.survivor_record import START_ALONE_CLIENT
 from hashell.prediction.impact import format_name_list
 from hashell.why import build_explanation
 from hashell.why.explanation import LAST_RESORT, walk

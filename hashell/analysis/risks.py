@@ -24,8 +24,8 @@ from hashell.health.results import CIB, Check, State, conclude
 from hashell.history.log_clues import Sign
 from hashell.history.report_layout import Report, has_status
 from hashell.model.diagnostics import HashellError, Severity
-from hashell.model.ring_timing import RingTiming
-from hashell.model.timing_checks import NodeTiming, find_hazards, read_settings
+from hashell.model.timing.checks import NodeTiming, find_hazards, read_settings
+from hashell.model.timing.formulas import RingTiming
 from hashell.model.values.durations import milliseconds
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.watchdog.sbd_config import Variables

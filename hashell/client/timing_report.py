@@ -9,9 +9,9 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, field
-from hashell.model.ring_timing import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
-from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
-from hashell.model.token_checks import TokenMismatch, check_dlm, check_watchdog
+from hashell.model.timing.checks import NodeTiming, SbdDisk, TimingSettings, UnsafeTiming, find_hazards
+from hashell.model.timing.formulas import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
+from hashell.model.timing.token_checks import TokenMismatch, check_dlm, check_watchdog
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
 from hashell.stack.limited_reads import read_text

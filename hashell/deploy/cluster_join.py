@@ -66,8 +66,8 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
+from hashell.model.quorum.votes import count_needed
 from hashell.model.text.decoding import encode_text
-from hashell.model.votes import count_needed
 from hashell.settings import TOKEN_FILE, NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText

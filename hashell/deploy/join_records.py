@@ -21,8 +21,8 @@ from hashell.deploy.setup_plan import Step
 from hashell.model.cib.version import CibVersion
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
+from hashell.model.quorum.start_alone import list_replicated
 from hashell.model.replica_list import PREFIX, SET_ID, SET_PATH, format_nodes, read_lists, split_nodes
-from hashell.model.start_alone import list_replicated
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.membership.state_files import RingStorage
 

@@ -21,8 +21,8 @@ from hashell.status.metrics import Metrics, collect_metrics
 if TYPE_CHECKING:
     from lxml import etree
 
+    from hashell.model.quorum.votes import Votes
     from hashell.model.replica_state import Replica
-    from hashell.model.votes import Votes
     from hashell.overview.crm_mon.facts import Facts
     from hashell.status.membership.ring_status import RingView
 

@@ -26,7 +26,7 @@ from hashell.model.data_records import (
     list_pairs,
 )
 from hashell.model.query import CibQuery
-from hashell.model.start_alone import list_replicated
+from hashell.model.quorum.start_alone import list_replicated
 
 
 @dataclass

@@ -14,7 +14,7 @@ from hashell.model.cib_requests.processing import CibRequest
 from hashell.model.cib_requests.xml_operations import extract_section, matches_of
 from hashell.model.data_records import RecordKey, RecordReader
 from hashell.model.query import CibQuery
-from hashell.model.start_alone import list_replicated
+from hashell.model.quorum.start_alone import list_replicated
 
 _RECORD_TAGS = ("nvpair", "rsc_location")
 _RECORD_SECTIONS = ("crm_config", "nodes", "constraints")

@@ -19,7 +19,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_proofs import read_proofs
 from hashell.model.hints import Advice
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
-from hashell.model.timing_checks import TimingSettings, UnsafeTiming, read_settings
+from hashell.model.timing.checks import TimingSettings, UnsafeTiming, read_settings
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices
 from hashell.workloads.checks import check_write_timeout, describe_unchecked, read_write_timeouts

@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES
 from hashell.model.hints import Advice, Remedy
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.token_checks import advise_token, check_dlm
+from hashell.model.timing.token_checks import advise_token, check_dlm
 from hashell.settings import NodeSettings
 from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.corosyncconf.section_and_value_lookup import is_open

@@ -15,8 +15,8 @@ from hashell.deploy.corosync.stale_start import allows_stale_quorum, describe_st
 from hashell.health.results import CIB, Check, State
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.fencing import find_fence_devices
-from hashell.model.start_alone import read_policy
-from hashell.model.survivor_record import Mode
+from hashell.model.quorum.start_alone import read_policy
+from hashell.model.quorum.survivor_record import Mode
 from hashell.status.membership.start_alone import describe_no_report
 
 if TYPE_CHECKING:

@@ -21,7 +21,7 @@ from hashell.client.sources import LiveSource
 from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
-from hashell.model.survivor_record import Mode
+from hashell.model.quorum.survivor_record import Mode
 from hashell.model.values.durations import milliseconds
 from hashell.prediction.plan import plan_of
 from hashell.settings import NodeSettings

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from hashell.model import replica_list
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import CibQuery
-from hashell.model.start_alone import list_replicated
+from hashell.model.quorum.start_alone import list_replicated
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import score
 from hashell.model.workloads import profile_of

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.fencing_lease_policy.agent_traits import ADDRESSES, NAMESPACE, Trait, trait_of
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.start_alone import list_replicated
+from hashell.model.quorum.start_alone import list_replicated
 from hashell.model.values.scalars import boolean, integer, is_true
 from hashell.model.workloads import PROFILES, profile_of
 

@@ -25,8 +25,8 @@ from hashell.model.hazards import Hazard
 from hashell.model.hints import Advice, Remedy
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
-from hashell.model.start_alone import read_policy
-from hashell.model.survivor_record import Mode
+from hashell.model.quorum.start_alone import read_policy
+from hashell.model.quorum.survivor_record import Mode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name

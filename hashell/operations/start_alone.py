@@ -17,8 +17,8 @@ from hashell.client.sources import LiveSource
 from hashell.health.unblock import plan_unblock, read_start_alone, unblock
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.model.start_alone import Verdict
-from hashell.model.survivor_record import START_ALONE_CLIENT
+from hashell.model.quorum.start_alone import Verdict
+from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
 from hashell.settings import NodeSettings
 from hashell.stack.process_setup import setup_logging
 

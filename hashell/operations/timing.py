@@ -16,8 +16,8 @@ from hashell.model.diagnostics import Diagnostic
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.timing_checks import NodeTiming, TimingSettings, UnsafeTiming, find_hazards, read_settings
-from hashell.model.token_checks import check_watchdog
+from hashell.model.timing.checks import NodeTiming, TimingSettings, UnsafeTiming, find_hazards, read_settings
+from hashell.model.timing.token_checks import check_watchdog
 from hashell.operations.harm import Harm, Risk
 from hashell.workloads.needs import find_primaries
 

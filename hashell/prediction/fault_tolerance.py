@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any
 from hashell.client.fencing.gaps import device_users, find_fencing_gaps
 from hashell.lightclass import dataclass, field
 from hashell.model.operation import Operation, OperationResult
+from hashell.model.quorum.votes import Votes
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.scheduler_passes import prepare_preview
-from hashell.model.votes import Votes
 from hashell.prediction.recorder import Recorder, as_if_down
 from hashell.prediction.summary import node_actions
 from hashell.stack.pengine import (

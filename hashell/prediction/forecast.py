@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.survivor_record import SurvivorState
+from hashell.model.quorum.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.prediction.cleanup import schedule_after_cleanup

@@ -12,8 +12,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.ring_timing import RingTiming
-from hashell.model.timing_checks import NodeTiming, SbdDisk, read_settings
+from hashell.model.timing.checks import NodeTiming, SbdDisk, read_settings
+from hashell.model.timing.formulas import RingTiming
 from hashell.operations.timing import compare_timing
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.parser import parse_conf

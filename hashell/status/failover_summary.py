@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
 from hashell.model.cib.node_kinds import list_bundle_nodes
-from hashell.model.dropout_tolerance import read_hold_tolerance
 from hashell.model.fencing_lease_policy import Coverage, Obstacle, ObstacleReason, coverage_of
 from hashell.model.fencing_lease_policy.agent_traits import Trait, trait_of
 from hashell.model.fencing_lease_policy.early_failover import active_histories
@@ -23,7 +22,8 @@ from hashell.model.fencing_lease_policy.unsafe_states import (
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_devices, find_fence_primitives, is_fencing_enabled
-from hashell.model.ring_timing import compute_fencing_hold, compute_self_fencing_wait
+from hashell.model.timing.dropout_tolerance import read_hold_tolerance
+from hashell.model.timing.formulas import compute_fencing_hold, compute_self_fencing_wait
 from hashell.model.values.scalars import integer
 from hashell.status.membership.suspended_leases import SuspendedLease, list_suspended_leases
 

@@ -10,7 +10,7 @@ from hashell.client.fencing.duration import read_fencing_duration
 from hashell.client.host import Host
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
-from hashell.model.timing_checks import NodeTiming, UnsafeTiming
+from hashell.model.timing.checks import NodeTiming, UnsafeTiming
 from hashell.model.workloads.postgresql import PAF, PGSQL
 from hashell.settings import NodeSettings
 from hashell.workloads import drbd, libvirt, mariadb, postgresql

@@ -20,7 +20,7 @@ from datetime import datetime
 from itertools import pairwise, product
 from math import ceil
 
-from hashell.model.ring_timing import RingTiming, compute_fencing_time
+from hashell.model.timing.formulas import RingTiming, compute_fencing_time
 from tests.support.patience import wait_until
 from tests.vm.clusters import ClusterCache, find_missing, open_clusters
 from tests.vm.guests import PORT

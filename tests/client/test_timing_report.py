@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hashell.client.timing_report import check_dlm_token, check_timing, parse_acquire_after
-from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY
-from hashell.model.timing_checks import SbdDevice, TimingSettings
+from hashell.model.timing.checks import SbdDevice, TimingSettings
+from hashell.model.timing.formulas import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.corosync.cmap import CmapType
 from tests.stack.wire.fakering import FakeRing

@@ -19,7 +19,7 @@ from hashell.deploy.host_setup.addresses import check_address_free
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.setup_options import Options
 from hashell.model.diagnostics import HashellError
-from hashell.model.votes import Votes
+from hashell.model.quorum.votes import Votes
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster.setup import parse_options
 from hashell.stack.corosyncconf.editor import CorosyncEditor

@@ -9,7 +9,7 @@ from hashell.client.diagnostics import failed
 from hashell.health.results import State
 from hashell.health.start_alone import check_stale_start, check_start_alone
 from hashell.lightclass import replace
-from hashell.model.survivor_record import SurvivorRecord, SurvivorState
+from hashell.model.quorum.survivor_record import SurvivorRecord, SurvivorState
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.membership.absent_nodes import Membership
 from tests.health.conftest import Settle

@@ -16,7 +16,7 @@ from hashell.health.fencing import check_timeouts
 from hashell.health.results import State
 from hashell.model.diagnostics import HashellError
 from hashell.model.hazards import Hazard
-from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY, TWO_NODE_KEY
+from hashell.model.timing.formulas import CONSENSUS_KEY, TOKEN_KEY, TWO_NODE_KEY
 from hashell.operations.timing import find_timing_risks
 from hashell.shell.timing_warnings import confirm_conf_timing
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.survivor_record import Evidence, SurvivorRecord
+from hashell.model.quorum.survivor_record import Evidence, SurvivorRecord
 
 HOLDER = SurvivorRecord(Evidence.FENCED, 1000, True, 0, 7)
 DEVICE = '<primitive id="power" class="stonith" type="fence_ipmilan"/>'

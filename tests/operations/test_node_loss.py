@@ -3,8 +3,8 @@
 import pytest
 
 from hashell.lightclass import replace
+from hashell.model.quorum.votes import Votes
 from hashell.model.text.xml_format import parse
-from hashell.model.votes import Votes
 from hashell.operations.node_loss import keeps_quorum
 from hashell.prediction.fault_tolerance import SELF_FENCING, FaultSimulator, rank
 from hashell.prediction.tolerance_report import table_lines

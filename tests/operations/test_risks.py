@@ -7,7 +7,7 @@ from copy import deepcopy
 import pytest
 from lxml import etree
 
-from hashell.model.survivor_record import SurvivorRecord, SurvivorState
+from hashell.model.quorum.survivor_record import SurvivorRecord, SurvivorState
 from hashell.operations.actions import Action
 from hashell.operations.harm import Harm, Risk
 from hashell.operations.node_loss import without_nodes

@@ -16,8 +16,8 @@ from hashell.cli import main
 from hashell.history.history_files import Records
 from hashell.history.log_parser import LogLine
 from hashell.model.hints import commands_in
+from hashell.model.quorum.votes import Votes
 from hashell.model.release import VERSION
-from hashell.model.votes import Votes
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from tests.shell.embedded_cluster import cluster, run

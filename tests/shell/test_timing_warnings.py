@@ -13,7 +13,7 @@ from hashell.deploy.sbd import fence_resources
 from hashell.deploy.sbd.settings import Timeouts
 from hashell.deploy.sbd.setup import Setup
 from hashell.grammar.editable_cib import Cib
-from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY
+from hashell.model.timing.formulas import CONSENSUS_KEY, TOKEN_KEY
 from hashell.settings import NodeSettings
 from hashell.shell.timing_warnings import confirm_sbd_timing
 from tests.grammar.constraint_text.constraints import configured

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.ring_timing import compute_kernel_deadline
+from hashell.model.timing.formulas import compute_kernel_deadline
 
 if TYPE_CHECKING:
     from tests.simulation.node import Node

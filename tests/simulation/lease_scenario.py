@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
-from hashell.model.ring_timing import compute_kernel_deadline, compute_report_delay
+from hashell.model.timing.formulas import compute_kernel_deadline, compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.fencing_lease.state_machine import Lease
 from hashell.stack.membership.effects import QuorumChanged

@@ -10,7 +10,7 @@ from functools import partial
 
 from hashell.model.cib.version import CibVersion
 from hashell.model.events import EventId
-from hashell.model.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
+from hashell.model.quorum.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.membership.effects import QuorumChanged
 from hashell.stack.membership.survivor import decode_record

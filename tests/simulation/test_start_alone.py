@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from hashell.model.survivor_record import Mode
+from hashell.model.quorum.survivor_record import Mode
 from tests.simulation.forks import failures
 from tests.simulation.start_alone import OutageScenario, choose_mode
 

@@ -1,4 +1,4 @@
-"""The bounds of `hashell.model.ring_timing` hold for the real ring, at token timeouts from 150 ms to 60 s."""
+"""The bounds of `hashell.model.timing.formulas` hold for the real ring, at token timeouts from 150 ms to 60 s."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.ring_timing import SHORTCUT_LIMIT, RingTiming
+from hashell.model.timing.formulas import SHORTCUT_LIMIT, RingTiming
 from hashell.stack.membership.effects import QuorumChanged
 from hashell.stack.membership.state_machine import RingConfig
 from hashell.stack.membership.votequorum.calculation import VoteConfig

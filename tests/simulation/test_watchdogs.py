@@ -9,7 +9,7 @@ import os
 
 import pytest
 
-from hashell.model.ring_timing import SBD_LAG
+from hashell.model.timing.formulas import SBD_LAG
 from tests.simulation.watchdogs import WatchdogScenario
 
 SEEDS = int(os.environ.get("HASHELL_WATCHDOG_SEEDS", "2"))

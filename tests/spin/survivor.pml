@@ -1,4 +1,4 @@
-/* The unattended start of one node of two (hashell.stack.membership.survivor, hashell.model.start_alone).
+/* The unattended start of one node of two (hashell.stack.membership.survivor, hashell.model.quorum.start_alone).
  *
  * Properties: the service never runs twice. At most one node has a binding record. Under last-survivor, a node that
  * starts alone has every write. A waiting node fences a peer that it found powered on only if it has the record.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.votes import Votes
+from hashell.model.quorum.votes import Votes
 from hashell.status.membership.ring_status import RingView
 
 _CIB = """\

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.overview.crm_mon.facts import facts_of
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.problem_detection import problems_of

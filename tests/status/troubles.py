@@ -11,7 +11,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.faults import ActiveFault, FaultId
 from hashell.model.operation.unfinished import AT_JOIN, IN_PROGRESS
-from hashell.model.survivor_record import SurvivorRecord, SurvivorState
+from hashell.model.quorum.survivor_record import SurvivorRecord, SurvivorState
 from hashell.model.unresponsive_daemons import STALLED_RING
 from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.stack.wire.cib.storage_report import StorageReport

@@ -20,7 +20,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.client.undo.change import Change, change_between
 from hashell.history.replay import Replay
 from hashell.model.diagnostics import HashellError
-from hashell.model.votes import Votes
+from hashell.model.quorum.votes import Votes
 from hashell.operations.actions import Action
 from hashell.status.dashboard.snapshot import Snapshot, snapshot_of
 from hashell.status.membership.ring_status import LinkView, RingView

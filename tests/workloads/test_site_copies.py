@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.authoring.declarative_config.runtime_values import list_agent_utilization
 from hashell.health.requirements import Requirements
 from hashell.model.query import CibQuery
-from hashell.model.start_alone import list_replicated
+from hashell.model.quorum.start_alone import list_replicated
 from hashell.ra.agent_types import AgentId
 from hashell.ra.replication_links import has_links
 from hashell.settings import NodeSettings

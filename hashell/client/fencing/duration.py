@@ -6,13 +6,13 @@ from collections import Counter
 
 from hashell.client.fencing.devices import NodeFencing, fencing_of_nodes
 from hashell.lightclass import dataclass
-from hashell.model import ring_timing
-from hashell.model.dropout_tolerance import read_hold_tolerance
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
 from hashell.model.query.attributes import Attributes
 from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_primitives, is_fencing_enabled
-from hashell.model.timing_checks import NodeTiming
+from hashell.model.timing import formulas
+from hashell.model.timing.checks import NodeTiming
+from hashell.model.timing.dropout_tolerance import read_hold_tolerance
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.fence_parameters import delay_base_seconds
 
@@ -28,13 +28,13 @@ class FencingDuration:
 
     def compute_total(self, node: NodeTiming) -> float:
         """Return the longest time to fence a node, given the timeouts that are configured outside the CIB."""
-        hold = 0.0 if node.two_node else ring_timing.compute_fencing_hold(node.ring, self.tolerance)
+        hold = 0.0 if node.two_node else formulas.compute_fencing_hold(node.ring, self.tolerance)
         attempt = self.delays + self.devices
         if self.watchdog_option:
             watchdog = node.sbd_watchdog or 0.0
             option = parse_option(self.watchdog_option, round(1000 * watchdog)) / 1000
-            attempt += ring_timing.compute_self_fencing_wait(option, watchdog, node.ring.detection)
-        return ring_timing.compute_fencing_time(node.ring, hold, attempt)
+            attempt += formulas.compute_self_fencing_wait(option, watchdog, node.ring.detection)
+        return formulas.compute_fencing_time(node.ring, hold, attempt)
 
 
 def read_fencing_duration(query: CibQuery) -> FencingDuration | None:

@@ -50,7 +50,7 @@ class FencingEvent:
     @property
     def by_start_alone(self) -> bool:
         """Whether a node of two requested the fencing by itself, in order to start without its peer."""
-        from hashell.model.survivor_record import START_ALONE_CLIENT
+        from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
 
         return self.client.partition(".")[0] == START_ALONE_CLIENT
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Note, failed
 from hashell.model.query import CibQuery
-from hashell.model.start_alone import list_replicated
+from hashell.model.quorum.start_alone import list_replicated
 from hashell.model.values.scalars import integer
 from hashell.model.workloads import PROFILES
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText

@@ -9,7 +9,7 @@ from math import ceil
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, replace
-from hashell.model.ring_timing import SBD_LAG, RingTiming, compute_sbd_agent_timeout
+from hashell.model.timing.formulas import SBD_LAG, RingTiming, compute_sbd_agent_timeout
 from hashell.stack.watchdog.sbd_config import split_devices
 
 MAX_DEVICES = 3

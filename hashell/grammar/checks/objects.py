@@ -55,8 +55,8 @@ from hashell.model.cib.feature_set import is_feature_set_at_least
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import Agent
+from hashell.model.quorum.survivor_record import Mode
 from hashell.model.secrets import HIDDEN, is_redacted_value
-from hashell.model.survivor_record import Mode
 from hashell.model.text.node_names import suggest_node
 from hashell.model.text.spelling import closest_match
 from hashell.model.values import regular_expressions
@@ -513,7 +513,7 @@ def check_start_alone(config: Cib, elements: list[Element]) -> Iterator[CheckErr
     options = config.query.options()
     if options.get("start-alone", "").lower() != Mode.ANY_NODE:
         return
-    from hashell.model.start_alone import list_replicated
+    from hashell.model.quorum.start_alone import list_replicated
 
     asked = {each.get("id", "") for each in elements}
     for primitive in list_replicated(config.query):

@@ -20,8 +20,8 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.faults import ActiveFault
 from hashell.model.hints import Advice, Remedy
+from hashell.model.quorum.survivor_record import SurvivorState
 from hashell.model.replica_state import Replica
-from hashell.model.survivor_record import SurvivorState
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.model.wait_reasons import Wait

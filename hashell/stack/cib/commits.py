@@ -14,7 +14,7 @@ from lxml import etree
 
 from hashell.model.cib.document import Rc
 from hashell.model.cib.version import CibVersion
-from hashell.model.witness import WitnessState
+from hashell.model.quorum.witness import WitnessState
 from hashell.stack.cib import admin_epoch, commit_waits, patchset_checks, receipts
 from hashell.stack.cib.term_reports import TermReports, may_write_alone
 from hashell.stack.cib.write_quorum import Partition, Verdict, WriteQuorum

@@ -19,9 +19,9 @@ from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.sections import HIGHEST_SCHEMA
 from hashell.model.cib.version import CibVersion, counter
 from hashell.model.diagnostics import quote_for_log
+from hashell.model.quorum.witness import CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import compact, parse
-from hashell.model.witness import CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY, WITNESS_KEY, WitnessState
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpath_limits
 from hashell.stack.cib.disk_writer import DiskWriter, report

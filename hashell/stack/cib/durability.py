@@ -9,7 +9,7 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.processing import CibOutcome, CibRequest, operation_kind
-from hashell.model.witness import WitnessState
+from hashell.model.quorum.witness import WitnessState
 from hashell.stack.cib import admin_epoch, receipts
 from hashell.stack.cib.clients import Clients
 from hashell.stack.cib.commits import Commits, HeldChange

@@ -57,9 +57,9 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_watchdog_fencing
+from hashell.model.quorum.witness import WitnessState
 from hashell.model.schema import upgrade_target
 from hashell.model.values.scalars import integer
-from hashell.model.witness import WitnessState
 from hashell.stack.cib import admin_epoch, modify_epoch, receipts, ticket_records, transactions
 from hashell.stack.cib.clients import Clients, LocalClient, read_options
 from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, HeldChange

@@ -10,11 +10,11 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.fencing_lease_policy.required_settings import has_unmanaged_setting
 from hashell.model.operation.history import may_be_promoted
 from hashell.model.query import CibQuery
+from hashell.model.quorum.start_alone import list_replicated, read_mode
+from hashell.model.quorum.survivor_record import Mode
+from hashell.model.quorum.witness import ANY_TERM, WitnessState
 from hashell.model.replica_list import find_current_nodes
-from hashell.model.start_alone import list_replicated, read_mode
-from hashell.model.survivor_record import Mode
 from hashell.model.values.scalars import is_true
-from hashell.model.witness import ANY_TERM, WitnessState
 from hashell.model.workloads import profile_of
 from hashell.stack.cib.effects import ReportTerm
 from hashell.stack.effects import Effect

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from hashell.model.witness import WitnessState
+from hashell.model.quorum.witness import WitnessState
 from hashell.stack.cib.admin_epoch import LEAD, SURVIVOR_LEAD
 from hashell.stack.cib.receipts import Receipt
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 
+from hashell.model.quorum.votes import Votes
 from hashell.model.text.input_limits import MAX_NESTING, MAX_SECTIONS, InputTooLarge, check_lines
 from hashell.model.values.scalars import integer
-from hashell.model.votes import Votes
 from hashell.stack.corosyncconf.line_syntax import Kind, read_line
 from hashell.stack.corosyncconf.timing import default_consensus
 

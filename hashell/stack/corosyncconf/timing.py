@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from math import ceil
 
-from hashell.model.ring_timing import allows_early_exclusion, compute_grace
+from hashell.model.timing.formulas import allows_early_exclusion, compute_grace
 
 FAST_TOKEN_MS = 300  # a new cluster's token timeout on hosts with low scheduling latency
 SAFE_TOKEN_MS = 1000  # a new cluster's token timeout on other hosts

@@ -20,7 +20,7 @@ from hashell.model.events import Event
 from hashell.model.faults import Fault
 from hashell.model.fencing_lease_policy import SchedulerInputPreparer
 from hashell.model.operation.possibly_active import build_erasable_path
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.stack.crmd.membership.peers import BOOT, MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.membership.quorum_grace import QuorumGrace
 from hashell.stack.crmd.membership.remote_nodes import RemoteNode, RemoteNodes

@@ -27,7 +27,7 @@ from hashell.model.cib.feature_set import TRANSACTIONS, feature_set_in_patch, is
 from hashell.model.faults import RECURRING
 from hashell.model.operation import Operation
 from hashell.model.operation.failure_records import find_new_failures, read_failure
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId
 from hashell.stack.boots import FencingTiming

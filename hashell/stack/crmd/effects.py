@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.operation import Operation
-from hashell.model.survivor_record import PeerReport
+from hashell.model.quorum.survivor_record import PeerReport
 from hashell.ra.agent_types import AgentId
 from hashell.stack.effects import Effect
 

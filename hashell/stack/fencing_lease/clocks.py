@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from time import CLOCK_BOOTTIME, CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, clock_gettime
 
-from hashell.model.ring_timing import compute_kernel_deadline
+from hashell.model.timing.formulas import compute_kernel_deadline
 
 
 def steady_time() -> float:

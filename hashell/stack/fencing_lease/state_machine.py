@@ -43,7 +43,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from hashell.model.ring_timing import CLOCK_RATE, LEASE_SHARE
+from hashell.model.timing.formulas import CLOCK_RATE, LEASE_SHARE
 
 Ring = tuple[int, int]
 NO_RING: Ring = (0, 0)

@@ -9,7 +9,7 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
-from hashell.model.ring_timing import compute_report_delay
+from hashell.model.timing.formulas import compute_report_delay
 from hashell.stack.corosyncconf.timing import MIN_LEASE_NODES
 from hashell.stack.effects import Effect
 from hashell.stack.fencing_lease.blocked_addresses import BlockedAddresses

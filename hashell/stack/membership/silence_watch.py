@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from enum import IntEnum
 
-from hashell.model.silent_nodes import SILENT_KEY, Silence, encode_silences
+from hashell.model.quorum.silent_nodes import SILENT_KEY, Silence, encode_silences
 from hashell.stack.effects import Effect, SetTimer
 from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.effects import SendPacket

@@ -11,7 +11,7 @@ import json
 import zlib
 
 from hashell.model.events import EventId
-from hashell.model.survivor_record import (
+from hashell.model.quorum.survivor_record import (
     STABLE_SECONDS,
     STATE_KEY,
     Evidence,

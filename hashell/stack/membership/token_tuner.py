@@ -10,7 +10,7 @@ import logging
 import os
 import time
 
-from hashell.model.ring_timing import CONSENSUS_KEY, TOKEN_KEY
+from hashell.model.timing.formulas import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.effects import Effect

@@ -12,7 +12,7 @@ import json
 from collections.abc import Callable
 from typing import NamedTuple
 
-from hashell.model.witness import ANY_TERM, WITNESS_KEY, WitnessState
+from hashell.model.quorum.witness import ANY_TERM, WITNESS_KEY, WitnessState
 from hashell.stack.effects import Effect, LogLine, SetTimer
 from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.cpg.messages import Mcast

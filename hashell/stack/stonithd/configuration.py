@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.dropout_tolerance import fences_before_recovery, has_fabric_fencing
 from hashell.model.fencing_lease_policy.overrides import Overrides
 from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
 from hashell.model.options.self_fencing import read_watchdog_option_ms
@@ -21,6 +20,7 @@ from hashell.model.query.fencing import (
     has_fence_device,
     has_watchdog_fencing,
 )
+from hashell.model.timing.dropout_tolerance import fences_before_recovery, has_fabric_fencing
 from hashell.model.values.dates import from_epoch
 from hashell.model.values.scalars import integer, is_true
 from hashell.model.values.scores import score

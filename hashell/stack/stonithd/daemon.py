@@ -21,8 +21,8 @@ from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.faults import Fault, FaultId
+from hashell.model.quorum.silent_nodes import OFF_KEY, SILENT_KEY, WATCHED_KEY, decode_silences
 from hashell.model.result_codes import ExecStatus
-from hashell.model.silent_nodes import OFF_KEY, SILENT_KEY, WATCHED_KEY, decode_silences
 from hashell.model.text.xml_format import parse
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, AgentJob, FenceResult

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from hashell.model.events import EventId
-from hashell.model.silent_nodes import Silence
+from hashell.model.quorum.silent_nodes import Silence
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.stonithd.node_ids import NodeIds
 from hashell.stack.stonithd.power_state import PowerStates

@@ -28,7 +28,7 @@ from lxml import etree
 from hashell.model.agent_metadata import Action, AgentMetadata
 from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.model.query.fencing import WATCHDOG_AGENT, WATCHDOG_DEVICE
-from hashell.model.ring_timing import SBD_LAG, RingTiming, compute_self_fencing_wait
+from hashell.model.timing.formulas import SBD_LAG, RingTiming, compute_self_fencing_wait
 from hashell.model.values.scalars import integer_of
 from hashell.stack.effects import Effect
 from hashell.stack.stonithd.device_registry import DeviceSpec

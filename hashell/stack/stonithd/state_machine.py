@@ -24,9 +24,9 @@ from lxml import etree
 
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.diagnostics import quote_for_log
+from hashell.model.quorum.silent_nodes import Silence
 from hashell.model.result_codes import ExecStatus
-from hashell.model.ring_timing import RingTiming
-from hashell.model.silent_nodes import Silence
+from hashell.model.timing.formulas import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer

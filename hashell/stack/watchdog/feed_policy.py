@@ -10,7 +10,7 @@ again in time.
 
 from __future__ import annotations
 
-from hashell.model.ring_timing import WATCHDOG_CHECK_SHARE
+from hashell.model.timing.formulas import WATCHDOG_CHECK_SHARE
 
 # Pauses between health checks, as shares of the watchdog timeout. A node survives a loss of quorum that is shorter than
 # the timeout minus the first two.

@@ -13,7 +13,7 @@ from hashell.model.cib.document import CallOption, Rc
 from hashell.model.faults import Fault, FaultId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
 from hashell.model.query import CibQuery
-from hashell.model.ring_timing import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
+from hashell.model.timing.formulas import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
 from hashell.settings import NodeSettings
 from hashell.stack.fault_reports import report_fault
 from hashell.stack.watchdog.device import Watchdog

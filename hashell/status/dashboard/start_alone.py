@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.model.hints import Advice
-from hashell.model.survivor_record import Mode
+from hashell.model.quorum.survivor_record import Mode
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import Problem
 

@@ -8,7 +8,7 @@ from hashell.lightclass import dataclass
 from hashell.model.hints import Advice
 
 if TYPE_CHECKING:
-    from hashell.model.survivor_record import SurvivorState
+    from hashell.model.quorum.survivor_record import SurvivorState
 
 _COMPARE = "`corosync diff` shows the differences: correct the file, then restart the cluster on that node"
 #: By cause: the message, and the advice with {} for the node.

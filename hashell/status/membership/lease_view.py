@@ -15,7 +15,7 @@ from hashell.model.hints import Advice, Remedy
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.query.fencing import has_fencing_method
-from hashell.model.ring_timing import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
+from hashell.model.timing.formulas import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError

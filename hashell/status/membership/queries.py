@@ -13,9 +13,9 @@ from typing import Protocol, TypeVar
 
 from hashell.client.sources import LiveSource, Source
 from hashell.lightclass import dataclass, replace
-from hashell.model.survivor_record import STATE_KEY
-from hashell.model.votes import Votes
-from hashell.model.witness import WITNESS_KEY
+from hashell.model.quorum.survivor_record import STATE_KEY
+from hashell.model.quorum.votes import Votes
+from hashell.model.quorum.witness import WITNESS_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.binary_codec import CsError

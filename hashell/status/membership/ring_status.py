@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from hashell.lightclass import dataclass, field, replace
-from hashell.model.survivor_record import STATE_KEY, SurvivorState
-from hashell.model.votes import Votes
-from hashell.model.witness import WITNESS_KEY, WitnessState
+from hashell.model.quorum.survivor_record import STATE_KEY, SurvivorState
+from hashell.model.quorum.votes import Votes
+from hashell.model.quorum.witness import WITNESS_KEY, WitnessState
 from hashell.status.membership.absent_nodes import Absence, Abstention, Membership
 from hashell.status.membership.node_lists import NodeLists
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.devices import fencing_of_nodes, find_power_levels
 from hashell.client.fencing.gaps import device_users
 from hashell.lightclass import dataclass
-from hashell.model.start_alone import Policy, Verdict, decide, read_policy
-from hashell.model.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorState
+from hashell.model.quorum.start_alone import Policy, Verdict, decide, read_policy
+from hashell.model.quorum.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorState
 from hashell.status.time_formats import format_clock
 
 if TYPE_CHECKING:

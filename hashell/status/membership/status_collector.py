@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
-from hashell.model.survivor_record import STATE_KEY
-from hashell.model.votes import Votes
-from hashell.model.witness import WITNESS_KEY
+from hashell.model.quorum.survivor_record import STATE_KEY
+from hashell.model.quorum.votes import Votes
+from hashell.model.quorum.witness import WITNESS_KEY
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import cmap
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, CorosyncError

@@ -16,7 +16,7 @@ import math
 from collections.abc import Iterator
 
 from hashell.lightclass import dataclass, replace
-from hashell.model.token_checks import DLM_REASON, DLM_TOKEN_MS
+from hashell.model.timing.token_checks import DLM_REASON, DLM_TOKEN_MS
 from hashell.model.values.scalars import integer
 from hashell.stack.cloud import Cloud
 from hashell.stack.corosyncconf.timing import (

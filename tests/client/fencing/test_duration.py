@@ -6,8 +6,8 @@ import pytest
 
 from hashell.client.fencing.duration import read_fencing_duration
 from hashell.model.query import CibQuery
-from hashell.model.ring_timing import RingTiming
-from hashell.model.timing_checks import NodeTiming
+from hashell.model.timing.checks import NodeTiming
+from hashell.model.timing.formulas import RingTiming
 from tests.grammar.constraint_text.constraints import configured
 
 CLOUD = NodeTiming(RingTiming(30, 36))

@@ -15,7 +15,7 @@ from hashell.deploy.host_setup.latency import HostLatency
 from hashell.deploy.sbd.settings import QDEVICE_TIMEOUTS, Timeouts, choose_timeouts
 from hashell.deploy.setup_options import Options
 from hashell.lightclass import replace
-from hashell.model.ring_timing import SBD_LAG, RingTiming
+from hashell.model.timing.formulas import SBD_LAG, RingTiming
 from hashell.settings import NodeSettings
 from hashell.stack.cloud import AWS
 from hashell.stack.corosyncconf.editor import CorosyncEditor

@@ -12,7 +12,7 @@ from contextlib import closing
 import pytest
 
 from hashell.model.events import EventId
-from hashell.model.survivor_record import MAX_STARTS
+from hashell.model.quorum.survivor_record import MAX_STARTS
 from tests.lab.harness import peerlab
 from tests.lab.harness.fencing import add_controller_addresses, is_on, mon
 from tests.lab.harness.peerlab import NET, PREFIX, Host, wait_for

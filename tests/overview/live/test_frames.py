@@ -12,7 +12,7 @@ from hashell.client.fencing.history import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.hints import Advice
-from hashell.model.survivor_record import SurvivorRecord, SurvivorState
+from hashell.model.quorum.survivor_record import SurvivorRecord, SurvivorState
 from hashell.model.text.xml_format import parse
 from hashell.overview.live.frames import KEEPALIVE_FRAME, Frames, cib_frame, decode_state, fencing_of, state_frame
 from hashell.overview.live.snapshot_reader import Reader

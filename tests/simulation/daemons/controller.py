@@ -11,7 +11,7 @@ from lxml import etree
 
 from hashell.model.exit_codes import ExitCode
 from hashell.model.replica_list import DC_VERSION
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.model.values.scalars import integer_of
 from hashell.ra.agent_types import AgentId
 from hashell.stack.core_inbox import CoreInbox

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.cib.document import copy_tree
 from hashell.model.exit_codes import ExitCode
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.ra.agent_types import AgentJob, FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent, SendPeer
 from hashell.stack.stonithd import reboot_detection

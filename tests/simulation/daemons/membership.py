@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cached_property
 
-from hashell.model.ring_timing import compute_report_delay
+from hashell.model.timing.formulas import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.fencing_lease.blocked_addresses import BlockedAddresses
 from hashell.stack.fencing_lease.state_machine import Lease

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.model.silent_nodes import SILENT_KEY, decode_silences
+from hashell.model.quorum.silent_nodes import SILENT_KEY, decode_silences
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged
 from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY

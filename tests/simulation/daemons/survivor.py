@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.start_alone import Verdict, decide, read_policy
-from hashell.model.survivor_record import PeerReport
+from hashell.model.quorum.start_alone import Verdict, decide, read_policy
+from hashell.model.quorum.survivor_record import PeerReport
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import StartAlone, StoreSurvivorRecord
 from hashell.stack.wire.stonithd import messages

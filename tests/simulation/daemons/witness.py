@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from hashell.model.witness import WITNESS_KEY, WitnessState
+from hashell.model.quorum.witness import WITNESS_KEY, WitnessState
 from hashell.stack.cib.effects import ReportTerm
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, StoreWitnessTerm

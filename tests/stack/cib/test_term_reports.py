@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.model.quorum.witness import WitnessState
 from hashell.model.replica_list import DC_VERSION, PREFIX, SET_ID
-from hashell.model.witness import WitnessState
 from hashell.stack.cib.term_reports import TermReports, may_write_alone
 
 

@@ -10,7 +10,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib.document import CallOption
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.stack.boots import FencingTiming
 from hashell.stack.crmd.controller import Controller
 from hashell.stack.crmd.effects import AttrdUpdate

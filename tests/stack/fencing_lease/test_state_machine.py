@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.ring_timing import CLOCK_RATE, compute_kernel_deadline
+from hashell.model.timing.formulas import CLOCK_RATE, compute_kernel_deadline
 from hashell.stack.fencing_lease.state_machine import Company, Lease, Ring, Terms
 
 NODES = (1, 2, 3)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.survivor_record import (
+from hashell.model.quorum.survivor_record import (
     STABLE_SECONDS,
     STATE_KEY,
     Evidence,

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.witness import ANY_TERM, WITNESS_KEY, WitnessState
+from hashell.model.quorum.witness import ANY_TERM, WITNESS_KEY, WitnessState
 from hashell.stack.membership.effects import QuorumChanged, StoreWitnessTerm
 from hashell.stack.membership.state_files import RingStorage
 from hashell.stack.membership.witness import Announcement

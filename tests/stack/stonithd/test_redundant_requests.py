@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.model.survivor_record import START_ALONE_CLIENT
+from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
 from hashell.model.text.xml_format import parse
 from hashell.stack.effects import SendPeer
 from hashell.stack.stonithd.history_sync import broadcast_message

@@ -9,7 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.options.self_fencing import LEFT_RUNNING
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.stack.stonithd.configuration import read_configuration
 from hashell.stack.stonithd.reboot_detection import Process
 from hashell.stack.stonithd.self_fencing import MustLeave, SelfFencing, format_timeouts

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.ring_timing import RingTiming
+from hashell.model.timing.formulas import RingTiming
 from hashell.stack.stonithd.topology import LevelKey
 from tests.stack.stonithd.bus import GOOD, Bus, status
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from hashell.model.ring_timing import TOKEN_KEY, RingTiming
+from hashell.model.timing.formulas import TOKEN_KEY, RingTiming
 from hashell.stack.wire.corosync.cmap import CmapType
 from hashell.stack.wire.corosync.timing_tracker import TimingTracker
 from tests.stack.wire.fakering import FakeRing

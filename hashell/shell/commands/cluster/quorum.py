@@ -7,8 +7,8 @@ from hashell.grammar.editable_cib import Cib
 from hashell.health.unblock import may_peer_start_alone, plan_unblock, read_start_alone
 from hashell.health.unblock import unblock as carry_out
 from hashell.model.exit_codes import ExitCode
+from hashell.model.quorum.start_alone import Verdict
 from hashell.model.replica_list import read_primaries
-from hashell.model.start_alone import Verdict
 from hashell.operations.goals import Goal, State
 from hashell.operations.wait import take_baseline, wait_for_transition
 from hashell.shell.command_options import Arguments

@@ -6,7 +6,7 @@ import asyncio
 import json
 import logging
 
-from hashell.model.survivor_record import REPORT_KEY, STATE_KEY, PeerReport
+from hashell.model.quorum.survivor_record import REPORT_KEY, STATE_KEY, PeerReport
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.crmd.connections.request_queue import FAILURES, RECONNECT

@@ -9,8 +9,8 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.operation.history import was_active
-from hashell.model.start_alone import Policy, read_policy
-from hashell.model.survivor_record import Evidence, PeerReport
+from hashell.model.quorum.start_alone import Policy, read_policy
+from hashell.model.quorum.survivor_record import Evidence, PeerReport
 from hashell.model.values.scalars import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import ReportAbsentPeer

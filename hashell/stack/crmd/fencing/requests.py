@@ -11,11 +11,11 @@ from functools import partial
 from lxml import etree
 
 from hashell.model.cib.document import CallOption, copy_tree
-from hashell.model.dropout_tolerance import may_fence_for_flapping
 from hashell.model.events import EventId
 from hashell.model.faults import RECURRING
 from hashell.model.query import CibQuery
 from hashell.model.text.xml_format import xpath_literal
+from hashell.model.timing.dropout_tolerance import may_fence_for_flapping
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import INFINITY
 from hashell.stack.boots import FencingTiming

@@ -6,8 +6,8 @@ from collections.abc import Collection
 
 from lxml import etree
 
-from hashell.model.dropout_tolerance import find_tolerant_resources
 from hashell.model.fencing_lease_policy.chains import find_reachable
+from hashell.model.timing.dropout_tolerance import find_tolerant_resources
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, WaitReason
 from hashell.stack.crmd.context import Context, Period

@@ -17,7 +17,7 @@ from hashell.model.fencing_lease_policy.unclean_nodes import is_due_for_fencing
 from hashell.model.operation.history import was_active
 from hashell.model.query import CibQuery
 from hashell.model.query.dlm import uses_dlm
-from hashell.model.ring_timing import compute_fencing_hold
+from hashell.model.timing.formulas import compute_fencing_hold
 from hashell.model.values.ids import base_name
 from hashell.model.wait_reasons import Expiry, HoldEnd, WaitReason
 from hashell.stack.crmd.context import Context, Period

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from hashell.model.silent_nodes import OFF_KEY, WATCHED_KEY
-from hashell.model.survivor_record import REPORT_KEY, PeerReport
+from hashell.model.quorum.silent_nodes import OFF_KEY, WATCHED_KEY
+from hashell.model.quorum.survivor_record import REPORT_KEY, PeerReport
+from hashell.model.quorum.witness import ANY_TERM, CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY
 from hashell.model.values.scalars import integer
-from hashell.model.witness import ANY_TERM, CAUGHT_UP_KEY, CHANGING_KEY, KEPT_TERM_KEY, TERM_KEY
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import KeyChanged, Refused
 from hashell.stack.membership.ipc.callers import Callers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from hashell.model.ring_timing import allows_early_exclusion, compute_grace, compute_least_grace
+from hashell.model.timing.formulas import allows_early_exclusion, compute_grace, compute_least_grace
 
 NET_MTU_OVERHEAD = 90
 _FORMING = 0.012

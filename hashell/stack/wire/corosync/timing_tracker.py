@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hashell.model.ring_timing import CMAP_KEYS, RingTiming
+from hashell.model.timing.formulas import CMAP_KEYS, RingTiming
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.cmap import TRACK_ADD, TRACK_DELETE, TRACK_MODIFY, CmapValue, Notify
 from hashell.stack.wire.corosync.ipc_clients import CmapClient

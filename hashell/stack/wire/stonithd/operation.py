@@ -8,8 +8,8 @@ from enum import IntEnum
 from lxml import etree
 
 from hashell.model.exit_codes import ExitCode
+from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
 from hashell.model.result_codes import ExecStatus
-from hashell.model.survivor_record import START_ALONE_CLIENT
 from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 
 A_HUMAN = "a human"

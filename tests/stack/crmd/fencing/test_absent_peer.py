@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.survivor_record import Evidence
+from hashell.model.quorum.survivor_record import Evidence
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.absent_peer import AbsentPeer
 from tests.model.two_nodes import build_cib

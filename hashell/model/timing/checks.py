@@ -8,14 +8,14 @@ from math import ceil
 from typing import ClassVar
 
 from hashell.lightclass import dataclass, field, replace
-from hashell.model import ring_timing
 from hashell.model.diagnostics import Diagnostic, Severity
-from hashell.model.dropout_tolerance import read_hold_tolerance
 from hashell.model.operation.timeouts import find_timeout
 from hashell.model.options.self_fencing import parse_option
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import SBD_AGENTS, FenceDevice, find_fence_devices, is_fencing_enabled
 from hashell.model.release import HASHELL_MARKER
+from hashell.model.timing import formulas
+from hashell.model.timing.dropout_tolerance import read_hold_tolerance
 from hashell.model.values.durations import milliseconds
 
 
@@ -69,7 +69,7 @@ class SbdDisk:
 class NodeTiming:
     """A node's fencing-related timeouts that are configured outside the CIB."""
 
-    ring: ring_timing.RingTiming
+    ring: formulas.RingTiming
     two_node: bool = False
     sbd_watchdog: float | None = None  #: the timeout of a running sbd: 0 if it has disks, None if none runs
     disks: Mapping[str, tuple[SbdDisk, ...]] = field(default_factory=dict)  #: by fence device
@@ -152,9 +152,9 @@ def find_hazards(settings: TimingSettings, node: NodeTiming) -> list[UnsafeTimin
     for device in settings.sbd_devices:
         for disk in node.disks.get(device.id, ()):
             found += _check_sbd_disk(device, disk, node.ring)
-    hold = 0.0 if node.two_node else ring_timing.compute_fencing_hold(node.ring, settings.tolerance)
+    hold = 0.0 if node.two_node else formulas.compute_fencing_hold(node.ring, settings.tolerance)
     for ticket, release in settings.tickets:
-        least = ceil(ring_timing.compute_least_acquire_after(release, hold))
+        least = ceil(formulas.compute_least_acquire_after(release, hold))
         if node.acquire_after.get(ticket, least) < least:
             problem = (
                 f"another site can acquire ticket {ticket} {node.acquire_after[ticket]:g} s after it expires, "
@@ -175,7 +175,7 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
             subject="two_node",
         )
     option = parse_option(settings.watchdog_option, round(1000 * (node.sbd_watchdog or 0))) / 1000
-    own = ring_timing.compute_watchdog_timeout(option)
+    own = formulas.compute_watchdog_timeout(option)
     if node.sbd_watchdog is None and not own:
         yield UnsafeTiming(
             problem=f"stonith-watchdog-timeout={settings.watchdog_option} is too short to arm a watchdog",
@@ -183,7 +183,7 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
             subject="stonith-watchdog-timeout",
         )
     watchdog = node.sbd_watchdog or own
-    least = ring_timing.compute_least_watchdog_option(node.ring, watchdog)
+    least = formulas.compute_least_watchdog_option(node.ring, watchdog)
     # hashell's fencer extends its wait by itself, but an option below sbd's timeout is a mistake under any DC.
     if option < least and (settings.pacemaker_dc or option <= watchdog):
         # hashelld's own watchdog takes half of the option, so the other half has to cover the rest.
@@ -196,8 +196,8 @@ def _check_watchdog(settings: TimingSettings, node: NodeTiming) -> Iterator[Unsa
         )
 
 
-def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: ring_timing.RingTiming) -> Iterator[UnsafeTiming]:
-    least = ceil(ring_timing.compute_least_msgwait(ring, disk.watchdog))
+def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: formulas.RingTiming) -> Iterator[UnsafeTiming]:
+    least = ceil(formulas.compute_least_msgwait(ring, disk.watchdog))
     if disk.msgwait < least:
         yield UnsafeTiming(
             problem=f"a node that loses both {disk.path} and its network can run for {least} s, "
@@ -209,6 +209,6 @@ def _check_sbd_disk(device: SbdDevice, disk: SbdDisk, ring: ring_timing.RingTimi
         yield UnsafeTiming(
             problem=f"fencing with {device.id} always times out: {device.timeout_name} is {device.timeout:g} s, "
             f"and sbd waits {disk.msgwait} s (msgwait of {disk.path})",
-            advice=f"raise {device.timeout_name} to at least {ring_timing.compute_sbd_agent_timeout(disk.msgwait)}s",
+            advice=f"raise {device.timeout_name} to at least {formulas.compute_sbd_agent_timeout(disk.msgwait)}s",
             subject="the timeout of the sbd agent",
         )

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from hashell.model import ring_timing
 from hashell.model.query import CibQuery
-from hashell.model.ring_timing import RingTiming
-from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings, find_hazards, read_settings
+from hashell.model.timing import formulas
+from hashell.model.timing.checks import NodeTiming, SbdDisk, TimingSettings, find_hazards, read_settings
+from hashell.model.timing.formulas import RingTiming
 from tests.grammar.constraint_text.constraints import configured
 
 TOKENS = [0.15 * 400 ** (step / 12) for step in range(13)]
@@ -81,9 +81,9 @@ def test_advised_values_are_safe(token, quorum_device):
 def test_self_fencing_wait_exceeds_the_watchdog_reset_for_any_option_value(token):
     ring = make_ring(token, quorum_device=30)
     for option in (2, 10, 25, 120):
-        for watchdog in (ring_timing.compute_watchdog_timeout(option), 5, 60):
+        for watchdog in (formulas.compute_watchdog_timeout(option), 5, 60):
             reset = ring.token + ring.consensus + 30 + max(4, watchdog / 2) + watchdog
-            assert ring_timing.compute_self_fencing_wait(option, watchdog, ring.detection) > reset
+            assert formulas.compute_self_fencing_wait(option, watchdog, ring.detection) > reset
 
 
 def test_an_sbd_agent_needs_more_time_than_msgwait():

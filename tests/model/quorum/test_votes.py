@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from hashell.lightclass import replace
-from hashell.model.votes import Votes
+from hashell.model.quorum.votes import Votes
 from hashell.stack.membership.votequorum.calculation import DeviceConfig, VoteConfig
 from hashell.stack.membership.votequorum.messages import Flag, NodeInfo
 from hashell.stack.membership.votequorum.state_machine import NO_RING, VoteQuorum

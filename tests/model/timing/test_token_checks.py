@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.hints import commands_in
-from hashell.model.ring_timing import RingTiming
-from hashell.model.timing_checks import NodeTiming, SbdDisk, TimingSettings
-from hashell.model.token_checks import check_dlm, check_watchdog
+from hashell.model.timing.checks import NodeTiming, SbdDisk, TimingSettings
+from hashell.model.timing.formulas import RingTiming
+from hashell.model.timing.token_checks import check_dlm, check_watchdog
 
 FIXED, APPLY = "corosync set totem.hashell_token file", ["corosync push", "corosync reload"]
 

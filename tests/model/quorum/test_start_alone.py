@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.start_alone import Verdict, decide, read_policy
-from hashell.model.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
+from hashell.model.quorum.start_alone import Verdict, decide, read_policy
+from hashell.model.quorum.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
 from tests.model.two_nodes import DRBD, HOLDER, build_cib, pairs
 
 

@@ -7,8 +7,8 @@ from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.options.self_fencing import parse_option
-from hashell.model.ring_timing import compute_watchdog_timeout
-from hashell.model.timing_checks import NodeTiming, TimingSettings
+from hashell.model.timing.checks import NodeTiming, TimingSettings
+from hashell.model.timing.formulas import compute_watchdog_timeout
 
 #: The shortest token timeout for a cluster with DLM, which is Corosync's default.
 DLM_TOKEN_MS = 3000

@@ -11,10 +11,10 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.model.cib.version import CibVersion
-from hashell.model.dropout_tolerance import has_fabric_fencing
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_watchdog_fencing, is_fencing_enabled
-from hashell.model.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
+from hashell.model.quorum.survivor_record import MAX_STARTS, Evidence, Mode, SurvivorRecord
+from hashell.model.timing.dropout_tolerance import has_fabric_fencing
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
 from hashell.model.workloads import PROFILES

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.dropout_tolerance import find_tolerant_resources
+from hashell.model.timing.dropout_tolerance import find_tolerant_resources
 from tests.grammar.constraint_text.constraints import configured
 
 SERVICES = "primitive disk Dummy\nprimitive db Dummy\ngroup store disk db\nprimitive web Dummy\n"

@@ -1,0 +1,1 @@
+"""The rules and records that decide whether a partition may run resources."""

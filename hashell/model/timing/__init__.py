@@ -1,0 +1,1 @@
+"""The formulas and checks of the timing argument (docs/internals/timing.md)."""

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from hashell.model.text.control_characters import sanitize_stream
 from hashell.shell.global_options import parse_options, usage_error
 from hashell.shell.programs import PROGRAMS, run_program
-from hashell.stack.launcher import python_command, sanitize_path
+from hashell.system.launcher import python_command, sanitize_path
 
 if TYPE_CHECKING:
     from hashell.model.exit_codes import ExitCode

@@ -31,17 +31,17 @@ from hashell.authoring.example_configs import EXAMPLES
 from hashell.client.cluster import Cluster
 from hashell.client.factory import open_cluster
 from hashell.client.sources import LiveSource
-from hashell.linuxcalls import exit_with_parent
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.ra import bundled_agents
 from hashell.settings import embedded_dir
 from hashell.stack.embedded import EmbeddedCluster
-from hashell.stack.launcher import python_command
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
 from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import read_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.system.launcher import python_command
+from hashell.system.linuxcalls import exit_with_parent
 
 NODES = 3
 # Number of ports to try, starting at the script's, because 8080 is often in use.

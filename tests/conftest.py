@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from hashell.stack import cloud
+from hashell.system import cloud
 from tests.support import prerequisites, tiers
 from tests.support.hashellcommand import cib_file, hashell
 from tests.support.tiers import pytest_addoption

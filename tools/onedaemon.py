@@ -16,9 +16,9 @@ from pathlib import Path
 
 from hashell.settings import NodeSettings
 from hashell.stack.embedded.cluster import EmbeddedCluster
-from hashell.stack.launcher import python_command
 from hashell.stack.process_setup import run_daemon
 from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP
+from hashell.system.launcher import python_command
 
 _MODULES = {spec.name: spec.module for spec in DAEMONS if spec.name != MEMBERSHIP}
 

@@ -15,7 +15,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.ra.bundled_agents import TOOLS
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
+from hashell.system.launcher import CIB_VARIABLES
 
 _READ_ONLY = ("crm_diff", "crm_error", "crm_mon", "crm_rule", "crm_verify", "crmadmin", "iso8601", "pacemakerd")
 # These apply all variables to every change.

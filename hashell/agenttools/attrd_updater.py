@@ -11,8 +11,8 @@ from hashell.agenttools.options import Options
 from hashell.agenttools.value_guard import guard_dampening, guard_pair
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.attrd.client import AttrdClient
+from hashell.system.launcher import CIB_VARIABLES
 
 _RESTART_SECONDS = 3.0
 

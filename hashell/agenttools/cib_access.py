@@ -17,7 +17,6 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.xml_io import read_xml
-from hashell.atomicfile import write_keeping_inode
 from hashell.client.sources import FileSource, LiveSource, Source, find_source
 from hashell.model.cib.document import CallOption, Rc, move_to_new_document
 from hashell.model.cib.hidden_parts import AnswerHidden, Hidden, mark_hidden_parts
@@ -27,6 +26,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.pacemaker.unix_accounts import may_act_as, unix_groups
+from hashell.system.atomicfile import write_keeping_inode
 
 if TYPE_CHECKING:
     from hashell.model.cib_requests.processing import CibRequest

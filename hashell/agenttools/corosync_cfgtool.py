@@ -9,10 +9,10 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.corosync.cfg import LinkStatus, NodeStatusReply
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, CmapClient, CorosyncError
 from hashell.status.membership.queries import connected, node_list
+from hashell.system.launcher import CIB_VARIABLES
 
 _TIMEOUT = 60.0
 

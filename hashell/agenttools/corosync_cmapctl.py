@@ -9,11 +9,11 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.cmap import MAP_ICMAP, MAP_STATS, CmapType, CmapValue
 from hashell.stack.wire.corosync.ipc_clients import CmapClient
 from hashell.status.membership.queries import connected
+from hashell.system.launcher import CIB_VARIABLES
 
 _MAPS = {"icmap": MAP_ICMAP, "stats": MAP_STATS}
 _ABBREVIATIONS = {CmapType.FLOAT: "flt", CmapType.DOUBLE: "dbl", CmapType.STRING: "str", CmapType.BINARY: "bin"}

@@ -9,11 +9,11 @@ import time
 from hashell.agenttools.options import Options
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.corosync import votequorum
 from hashell.stack.wire.corosync.ipc_clients import CfgClient, VotequorumClient
 from hashell.stack.wire.corosync.votequorum import InfoReply, NodelistEvent
 from hashell.status.membership.queries import connected, node_list
+from hashell.system.launcher import CIB_VARIABLES
 
 _NOT_QUORATE = 2
 _TIMEOUT = 30.0

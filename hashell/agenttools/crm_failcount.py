@@ -15,7 +15,7 @@ from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.misreadings import exact_milliseconds
 from hashell.model.values.scores import add_scores, score, score_text
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
+from hashell.system.launcher import CIB_VARIABLES
 
 _TOOL = "crm_failcount"
 

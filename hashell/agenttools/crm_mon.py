@@ -14,7 +14,6 @@ from hashell.agenttools.cib_access import read_cib, select_source, select_user
 from hashell.agenttools.errors import EXPECTED_ERRORS, ToolError
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
-from hashell.atomicfile import write_atomically
 from hashell.client.factory import connect
 from hashell.client.sources import LiveSource
 from hashell.model.cib.hidden_parts import require_visible
@@ -27,6 +26,7 @@ from hashell.overview.crm_mon.options import add_options, display_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.pacemaker.unix_accounts import may_act_as
 from hashell.status.listing.display import Display
+from hashell.system.atomicfile import write_atomically
 
 _SCREEN_INTERVAL = "2s"
 _FILE_INTERVAL = "5s"

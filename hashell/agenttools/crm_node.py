@@ -15,7 +15,7 @@ from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import xpath_literal
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
+from hashell.system.launcher import CIB_VARIABLES
 
 
 def _parse(words: list[str]) -> argparse.Namespace:

@@ -22,7 +22,6 @@ from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output, add_document, add_text
 from hashell.agenttools.schema_validation import validate_request
 from hashell.agenttools.xml_io import read_xml
-from hashell.atomicfile import write_atomically
 from hashell.client.sources import find_shadow
 from hashell.model.cib import patchset
 from hashell.model.cib.document import empty_cib
@@ -32,6 +31,7 @@ from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
 from hashell.operations.shadows import base_path, keep_later_state, read_base, record_base
 from hashell.settings import NodeSettings
+from hashell.system.atomicfile import write_atomically
 
 _TOOL = "crm_shadow"
 _LOSSES = {

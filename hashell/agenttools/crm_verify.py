@@ -12,7 +12,6 @@ from hashell.agenttools.errors import ToolError
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
 from hashell.agenttools.xml_io import read_xml
-from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import ensure_section
 from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.diagnostics import Severity
@@ -23,6 +22,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.settings import NodeSettings
 from hashell.stack.pengine import schedule, upgrade
 from hashell.status.time_formats import host_now
+from hashell.system.atomicfile import write_atomically
 
 #: These scheduler messages are about the cluster's state. crmsh would refuse every commit until they were gone.
 _STATE_PROBLEMS = ("failed", "fencing", "multiple", "no-quorum", "orphan", "threshold", "unclean")

@@ -19,7 +19,6 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell import linuxcalls
 from hashell.agenttools.drbd_state import Replica, read_replica
 from hashell.agenttools.errors import ToolError
 from hashell.agenttools.local_node import own_name
@@ -32,6 +31,7 @@ from hashell.stack.wire.attrd.client import AttrdClient
 from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.ipc.client import IpcError
+from hashell.system import linuxcalls
 from hashell.workloads.drbd_constraint import Constraint, classify_peers, find_constraint, list_down_peers
 
 _TOOL = "drbd_fence_peer"

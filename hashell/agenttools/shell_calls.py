@@ -9,7 +9,7 @@ import subprocess
 from hashell.agenttools.errors import ToolError
 from hashell.client.sources import LiveSource, find_source
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 
 def run_shell(settings: NodeSettings, words: list[str], *, stdin: bytes = b"", silent: bool = False) -> int:

@@ -24,11 +24,11 @@ from hashell.model.options.fencing import is_fencer_option
 from hashell.model.result_codes import ExecStatus
 from hashell.overview.crm_mon.fencing import describe_event, fence_event
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.queries import connected
+from hashell.system.launcher import CIB_VARIABLES
 
 _TOOL = "stonith_admin"
 _AGENT_COMMANDS = ("list-installed", "metadata", "validate")

@@ -11,7 +11,7 @@ from hashell.agenttools.errors import ToolError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.input_limits import MAX_XML_BYTES, read_stream
 from hashell.model.text.xml_format import parse_document
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 
 def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode) -> etree._Element:

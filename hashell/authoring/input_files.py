@@ -11,7 +11,7 @@ from hashell.client.diagnostics import UnreadableFile
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import decode_text, encode_text
 from hashell.model.text.input_limits import MAX_TEXT_BYTES, InputTooLarge, check_statements, read_stream
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 URL_SCHEMES = ("http://", "https://", "file://")
 

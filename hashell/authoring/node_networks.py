@@ -12,7 +12,7 @@ from hashell.client.host import this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
+from hashell.system.limited_reads import read_text
 
 Network = IPv4Network | IPv6Network
 

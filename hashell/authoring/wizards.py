@@ -27,7 +27,7 @@ from hashell.grammar.render.quoting import quote
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import redact_value
-from hashell.stack.limited_reads import read_settings_text
+from hashell.system.limited_reads import read_settings_text
 
 LIBRARY = Path(__file__).with_name("library")
 _PLACE = re.compile(r"\$\{([\w.-]+)\}")

@@ -16,7 +16,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import compact, decompress_cib, parse_document, pretty
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 
 class CibFile(Cluster):
@@ -101,7 +101,7 @@ class CibFile(Cluster):
     def _write(self, root: etree._Element) -> None:
         import bz2
 
-        from hashell.atomicfile import write_atomically, write_keeping_inode
+        from hashell.system.atomicfile import write_atomically, write_keeping_inode
 
         write = write_keeping_inode if self.keeps_inode else write_atomically
         try:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.client.cib_file import CibFile
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib
 from hashell.grammar.checks.exact_values import rewrite_values
@@ -13,7 +12,8 @@ from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.model.cib.limits import COUNTER_LIMIT
 from hashell.model.diagnostics import HashellError
 from hashell.model.schema import schema_names
-from hashell.stack.limited_reads import read_config_text
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_config_text
 
 
 class CrmFile(CibFile):

@@ -17,14 +17,14 @@ from hashell.client.diagnostics import NO_CLUSTER_HINT, UnreadableFile, failed
 from hashell.client.node_names import resolve_node_names
 from hashell.client.sources import embedded_nodes, is_running
 from hashell.client.ssh import Login, choose_login, extract_output, mark_output
-from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.input_limits import InputTooLarge, format_size
 from hashell.settings import TOKEN_FILE, NodeSettings, embedded_dir
 from hashell.stack.corosyncconf.line_syntax import decode_conf
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText, check_sections, parse_configured_cluster
-from hashell.stack.limited_reads import read_text
+from hashell.system.distribution import format_install
+from hashell.system.limited_reads import read_text
 
 T = TypeVar("T")
 _SECONDS = 60.0

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -11,7 +11,7 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.settings import NodeSettings, embedded_dir
-from hashell.stack.limited_reads import read_text
+from hashell.system.limited_reads import read_text
 
 # The suffix of configuration files in crm syntax.
 CRM_SUFFIX = ".crm"

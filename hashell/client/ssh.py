@@ -18,7 +18,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import decode_text
 from hashell.settings import TOKEN_FILE
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 USERS_FILE = TOKEN_FILE.with_name("ssh-users")
 _ENTRY = re.compile(r"(\w[\w.-]*)(?:@(\w[\w.:-]*))?", re.ASCII)

@@ -14,11 +14,11 @@ from hashell.model.timing.formulas import CMAP_KEYS, TWO_NODE_KEY, RingTiming, i
 from hashell.model.timing.token_checks import TokenMismatch, check_dlm, check_watchdog
 from hashell.model.values.durations import milliseconds
 from hashell.settings import NodeSettings
-from hashell.stack.limited_reads import read_text
 from hashell.stack.watchdog import sbd
 from hashell.stack.watchdog.sbd_config import split_devices
 from hashell.stack.wire.corosync.ipc_clients import CmapClient, CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
+from hashell.system.limited_reads import read_text
 
 BOOTH = Path("/etc/booth")
 _ADAPTIVE = "totem.hashell_token"

@@ -8,7 +8,6 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
 from hashell.deploy.host_setup.system import NODE_SECONDS, RELEASE_UNITS, UNIT
@@ -16,8 +15,9 @@ from hashell.deploy.progress_events import ProgressCallback, mark_changed, note,
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command
 from hashell.stack.qdevice.certificates import BUNDLE, FOLDER, STORE
+from hashell.system.atomicfile import write_atomically
+from hashell.system.launcher import python_command
 
 #: The certificate of a quorum device.
 BUNDLE_PATH = FOLDER / STORE / BUNDLE

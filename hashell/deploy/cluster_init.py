@@ -42,9 +42,9 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.template import generate_corosync_conf
 from hashell.stack.corosyncconf.timing import SAFE_TOKEN_MS, totem_timing_lines
-from hashell.stack.limited_reads import read_text
 from hashell.stack.membership.transport.knet.config_loader import MIN_KEY
 from hashell.stack.supervisor.startup_checks import running_pid
+from hashell.system.limited_reads import read_text
 
 #: The cluster options of a new cluster. A node's controller follows it into the membership within seconds, but
 #: SBD_DELAY_START can hold Pacemaker back for several minutes.

@@ -71,7 +71,7 @@ from hashell.model.text.decoding import encode_text
 from hashell.settings import TOKEN_FILE, NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
+from hashell.system.limited_reads import read_text
 
 _RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"
 _PACEMAKER = "pgrep -x pacemakerd >/dev/null"  # hashell's daemons are named hashelld

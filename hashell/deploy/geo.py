@@ -19,9 +19,9 @@ from hashell.deploy.corosync.conf_updates import check_one_cluster
 from hashell.deploy.local_cluster import LocalCluster, configuration
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.setup_plan import Plan, Step
-from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.system.distribution import format_install
 
 BOOTH = Path("/etc/booth")
 _KEY, _CONF = BOOTH / "authkey", BOOTH / "booth.conf"

@@ -20,7 +20,7 @@ from hashell.model.query import CibQuery
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import TOKEN_FILE, NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.sysconfig_files import DIRECTORIES
+from hashell.system.sysconfig_files import DIRECTORIES
 
 #: Temporary files, locks, markers, and the dated copies that setup commands keep.
 _TRANSIENT = re.compile(r"/\.new-[^/]*/|\.(hashell-new|lock|rotating|\d{8}-\d{6})$")

@@ -28,10 +28,10 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.watchdog import stop_proof
 from hashell.stack.watchdog.self_fencing import read_protection
+from hashell.system.launcher import python_command
 
 #: How long a stop may take, unless resource operations are still within their timeouts.
 _STOP_SECONDS = 180.0

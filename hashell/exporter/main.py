@@ -11,7 +11,7 @@ from wsgiref.simple_server import WSGIServer
 from hashell.client.sources import FileSource, find_source
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.launcher import install_command
+from hashell.system.launcher import install_command
 
 #: The port of ha_cluster_exporter.
 PORT = 9664

@@ -20,7 +20,6 @@ from hashell.model.hints import Advice, Remedy
 from hashell.model.query.dlm import uses_dlm
 from hashell.model.timing.token_checks import advise_token, check_dlm
 from hashell.settings import NodeSettings
-from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.corosyncconf.section_and_value_lookup import is_open
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
@@ -30,6 +29,7 @@ from hashell.status.membership.peer_views import NOT_INSTALLED, add_peer_views
 from hashell.status.membership.queries import quorum, read_excluded_nodes, read_map, read_membership
 from hashell.status.membership.ring_status import RingView
 from hashell.status.membership.suspended_leases import list_suspended_leases
+from hashell.system.cloud import detect_local_cloud
 
 _CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash", "totem.crypto_cipher")
 _STALE_ADVICE = (

@@ -27,7 +27,7 @@ from hashell.model.text.xml_format import parse_document
 from hashell.model.values import regular_expressions
 from hashell.model.values.scalars import integer
 from hashell.settings import NodeSettings
-from hashell.stack.limited_reads import read_file, read_settings_text
+from hashell.system.limited_reads import read_file, read_settings_text
 
 _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
 _SAVE_DELAY = 2.0  # maximum seconds between creating and saving an input

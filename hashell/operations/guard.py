@@ -35,7 +35,7 @@ from hashell.model.text.xml_format import parse
 from hashell.operations.commit import commit_edit
 from hashell.operations.context import Context
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 _ARMED, _KEEP = b"armed\n", b"keep\n"
 # The guard's final verdict, which no later confirmation changes.

@@ -10,7 +10,6 @@ from pathlib import Path
 
 from lxml.etree import _Element as Element
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import Warned
 from hashell.client.factory import fetch_cib
 from hashell.client.sources import FileSource, find_shadow, find_source
@@ -20,6 +19,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import HIDDEN
 from hashell.model.text.xml_format import pretty
 from hashell.operations.context import Context
+from hashell.system.atomicfile import write_atomically
 
 _MEMBERS = (*RESOURCES, "resource_ref", "obj_ref", "role")
 #: The objects whose id does not say what they set.

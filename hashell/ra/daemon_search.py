@@ -21,11 +21,11 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path, PurePosixPath
 from urllib.parse import quote
 
-from hashell.atomicfile import write_atomically
 from hashell.lightclass import dataclass
 from hashell.model.values.ids import base_name
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS
+from hashell.system.atomicfile import write_atomically
 
 #: The most daemons of one resource.
 MAX_DAEMONS = 32

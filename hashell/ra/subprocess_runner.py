@@ -18,9 +18,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from hashell.linuxcalls import open_process
 from hashell.ra.orphans import AgentRecord
-from hashell.timeouts import running_timeout
+from hashell.system.linuxcalls import open_process
+from hashell.system.timeouts import running_timeout
 
 OUTPUT_LIMIT = 64 * 1024
 _CHUNK = 65536

@@ -17,7 +17,6 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
-from hashell.atomicfile import write_atomically
 from hashell.lightclass import dataclass, replace
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
@@ -27,7 +26,8 @@ from hashell.ra.dbus_client import BusError, BusLost, Call, LibraryBroken, Syste
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.ra.systemd_journal import UnitJournal, read_journal
 from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins, waits_only_for_cluster
-from hashell.timeouts import running_timeout
+from hashell.system.atomicfile import write_atomically
+from hashell.system.timeouts import running_timeout
 
 _OVERRIDE = "50-pacemaker.conf"
 _SERVICE = "org.freedesktop.systemd1"

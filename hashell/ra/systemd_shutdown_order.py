@@ -12,8 +12,8 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.ra.dbus_client import BusError, BusLost, SystemBus
+from hashell.system.atomicfile import write_atomically
 
 _OWN_UNITS = ("hashelld.service", "hashell-remoted.service")
 CLUSTER_UNITS = ("pacemaker.service", "pacemaker_remote.service", *_OWN_UNITS)

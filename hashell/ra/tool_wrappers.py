@@ -44,7 +44,7 @@ def install(python: str, directory: Path = SBIN) -> list[str]:
 
     Other files are never overwritten. Raises OSError.
     """
-    from hashell.atomicfile import write_atomically
+    from hashell.system.atomicfile import write_atomically
 
     names = [name for name in NAMES if not os.path.lexists(directory / name) or _is_unpackaged(directory / name)]
     for name in names:

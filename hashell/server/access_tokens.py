@@ -15,13 +15,13 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.model.cib.acl import SUPERUSERS
 from hashell.model.diagnostics import HashellError
 from hashell.settings import TOKEN_FILE, NodeSettings
-from hashell.stack.limited_reads import read_file
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_file
 
 SYSTEM_TOKEN_FILE = TOKEN_FILE
 #: Levels of access. Each includes the ones before it.

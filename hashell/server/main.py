@@ -18,7 +18,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.server.access_tokens import Token, TokenStore, default_token_file
 from hashell.server.demo_site import DemoSite
 from hashell.server.parsers import build_parser, build_token_parsers
-from hashell.stack.launcher import install_command
+from hashell.system.launcher import install_command
 
 _LIBRARIES = ("aiohttp", "prometheus_client")
 _SWITCH_SECONDS = 0.0005

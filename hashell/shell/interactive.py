@@ -41,7 +41,7 @@ from hashell.shell.preferences import preferences_file
 from hashell.shell.prompt_reader import PromptReader
 from hashell.shell.session import Session
 from hashell.shell.toolbar import render_toolbar
-from hashell.stack.limited_reads import read_text
+from hashell.system.limited_reads import read_text
 
 _HISTORY_SHOWN = 200
 

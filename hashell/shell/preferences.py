@@ -149,7 +149,7 @@ class Preferences:
             return
         import configparser
 
-        from hashell.stack.limited_reads import read_settings_text
+        from hashell.system.limited_reads import read_settings_text
 
         parser = configparser.ConfigParser(interpolation=None)
         try:
@@ -187,7 +187,7 @@ class Preferences:
         """Write the non-default values to the preferences file and return its path. Raises HashellError."""
         import configparser
 
-        from hashell.atomicfile import write_atomically
+        from hashell.system.atomicfile import write_atomically
 
         parser = configparser.ConfigParser(interpolation=None)
         for name, value in sorted(self.values.items()):

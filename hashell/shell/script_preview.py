@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from hashell.atomicfile import write_atomically
 from hashell.authoring.diagnostics import RecordsKept
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import NeedsLiveCluster, Warned
@@ -30,6 +29,7 @@ from hashell.shell.command_table import Command
 from hashell.shell.commands.resource.relocation import parse_placement
 from hashell.shell.lease_state import read_expired_node_ids
 from hashell.shell.session import Session
+from hashell.system.atomicfile import write_atomically
 
 #: By level, the commands that work only on the session's CIB, besides those declared with `edits`.
 _SIMULATED = {

@@ -8,7 +8,6 @@ import sys
 from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
-from hashell.atomicfile import write_keeping_inode
 from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
@@ -17,7 +16,8 @@ from hashell.model.query.fencing import has_fence_device
 from hashell.model.text.input_limits import MAX_XML_BYTES, InputTooLarge, read_stream
 from hashell.model.text.xml_format import parse_document
 from hashell.model.values.scalars import boolean
-from hashell.stack.limited_reads import read_file
+from hashell.system.atomicfile import write_keeping_inode
+from hashell.system.limited_reads import read_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -23,8 +23,6 @@ from hashell.model.faults import Fault, FaultId
 from hashell.model.release import VERSION
 from hashell.model.values.scalars import boolean
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, sanitize_daemon_environment, with_hashell_pythonpath
-from hashell.stack.limited_reads import read_file
 from hashell.stack.log_file import open_log
 from hashell.stack.supervisor import startup_checks
 from hashell.stack.supervisor.check_process import run_forked
@@ -36,6 +34,8 @@ from hashell.stack.supervisor.preloading import import_daemons
 from hashell.stack.supervisor.settings_file import read_settings
 from hashell.stack.supervisor.state_machine import DAEMONS, MEMBERSHIP, QDEVICE, TICKLE, DaemonSpec
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
+from hashell.system.launcher import python_command, sanitize_daemon_environment, with_hashell_pythonpath
+from hashell.system.limited_reads import read_file
 
 if TYPE_CHECKING:
     from hashell.stack.corosyncconf.nodes import ConfNode

@@ -9,7 +9,7 @@ from asyncio.subprocess import DEVNULL, PIPE, Process
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from hashell.stack.launcher import with_hashell_pythonpath
+from hashell.system.launcher import with_hashell_pythonpath
 
 #: The maximum length of a line from a child process, in bytes.
 _LONGEST = 1 << 27

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import package_of
 from hashell.grammar.checks.clones import find_uninterleaved
 from hashell.lightclass import replace
@@ -19,6 +18,7 @@ from hashell.model.workloads.holds import find_last_primary, is_hold
 from hashell.stack.pengine import INF, Role, failcount, find_list, find_resource
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.status.dashboard.failures import describe_hold, find_rebuild_cause, infer_exit_reason
+from hashell.system.distribution import format_install
 from hashell.why.explanation import FIX, Answer, Cause, Failure
 
 if TYPE_CHECKING:

@@ -167,7 +167,7 @@ def test_failed_rewrite_leaves_a_complete_file(run: Run) -> None:
         path.write_bytes(data[:10])
         raise OSError("disk full")
 
-    with patch("hashell.atomicfile._overwrite", tear):
+    with patch("hashell.system.atomicfile._overwrite", tear):
         assert run("crm_attribute -n owner -v me")[0] == 1
     assert run("crm_verify -L")[0] == 0
 

@@ -18,8 +18,8 @@ from hashell.client.cluster import Cluster
 from hashell.client.factory import open_cluster
 from hashell.client.sources import LiveSource
 from hashell.stack.embedded import EmbeddedCluster, plan
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.process_cleanup import marked_processes
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 from tests.benchmarks import memory
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOST_LIB, NET, PEERLAB, Host, wait_for

@@ -6,7 +6,7 @@ import socket
 import pytest
 from playwright.sync_api import expect
 
-from hashell.stack.launcher import python_command
+from hashell.system.launcher import python_command
 from tests.browser.console import Console
 from tests.server.harness import served_cluster
 

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from hashell import ra
-from hashell.atomicfile import write_atomically
 from hashell.model.exit_codes import ExitCode
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from hashell.stack.wire.attrd.client import AttrdClient
+from hashell.system.atomicfile import write_atomically
 from tests.support.patience import wait_until
 
 CONFIGURATION = """

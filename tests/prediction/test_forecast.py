@@ -14,8 +14,8 @@ from hashell.prediction.forecast import Forecast, forecast_of, node_loss_table
 from hashell.prediction.injections import parse_injection
 from hashell.prediction.recorder import as_if_up
 from hashell.prediction.simulator import Request, Simulation
-from hashell.stack.launcher import python_command
 from hashell.status.time_formats import host_now
+from hashell.system.launcher import python_command
 from hashell.tui.config_editor.review_text import review_text
 from hashell.tui.config_editor.scheduler_preview import SimulationProcess
 from tests.grammar.constraint_text.constraints import configured

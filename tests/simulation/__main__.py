@@ -14,7 +14,7 @@ from datetime import date
 from functools import partial
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
+from hashell.system.atomicfile import write_atomically
 from tests.simulation import noise
 from tests.simulation.batches import Batch, Record, version
 from tests.simulation.cluster_scenario import FAILED

@@ -9,7 +9,7 @@ import subprocess
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
+from hashell.system.atomicfile import write_atomically
 
 
 @dataclass(frozen=True)

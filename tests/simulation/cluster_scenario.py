@@ -16,10 +16,10 @@ from typing import ClassVar
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import CallOption, empty_cib
 from hashell.model.cib_requests.processing import CibRequest, RequestContext, perform
 from hashell.model.text.xml_format import parse
+from hashell.system.atomicfile import write_atomically
 from tests.simulation.choices import Choices, list_signatures
 from tests.simulation.cluster import Cluster, Layout, Violation, choose_timing
 from tests.simulation.consistency import find_inconsistency, mark

@@ -14,8 +14,8 @@ from random import Random
 from typing import TypeVar
 
 from hashell.operations.actions import DECLARATIONS
-from hashell.stack import cloud
 from hashell.stack.corosyncconf.timing import FAST_TOKEN_MS, SAFE_TOKEN_MS, TOLERANT_TOKEN_MS
+from hashell.system import cloud
 
 T = TypeVar("T")
 

@@ -19,7 +19,7 @@ from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import CIB_VARIABLES
+from hashell.system.launcher import CIB_VARIABLES
 
 _CIB_EDITS = ("set-parameter", "delete-parameter", "move", "ban", "clear", "delete")
 _RESOURCE_OPTIONAL = ("list", "list-raw", "list-operations", "list-all-operations", "cleanup", "refresh", "wait", "why")

@@ -25,7 +25,7 @@ from hashell.model.cib.document import copy_tree
 from hashell.model.exit_codes import ExitCode
 from hashell.model.values.ids import base_name
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 _WAIT_SECONDS = 3600.0
 _ELEMENT_ATTRIBUTES = ("description", "class", "provider", "type", "template")

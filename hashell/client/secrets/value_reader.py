@@ -12,7 +12,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, PLACEHOLDER
 from hashell.model.text.decoding import NOT_TEXT, decode_value
 from hashell.model.text.input_limits import read_stream
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 STDIN = "-"
 #: Agents get the value in an environment variable, which Linux limits to 128 KiB.

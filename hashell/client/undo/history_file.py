@@ -20,7 +20,6 @@ from pathlib import Path
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from hashell.atomicfile import write_atomically
 from hashell.client.sources import FileSource, Source
 from hashell.client.undo.change import Change, change_between, is_past
 from hashell.client.user_identity import describe_user
@@ -28,6 +27,7 @@ from hashell.lightclass import replace
 from hashell.model.cib.merge import merge
 from hashell.model.cib.version import CibVersion
 from hashell.model.text.xml_format import compact, parse, replace_invalid_xml
+from hashell.system.atomicfile import write_atomically
 
 #: How many changes are kept, how many bytes they may take, and for how many clusters and files.
 CHANGES, BYTES, FILES = 50, 4 << 20, 40

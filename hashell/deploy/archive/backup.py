@@ -21,7 +21,6 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, Permissions, local_or_first, map_hosts
 from hashell.client.node_names import resolve_names_in
@@ -39,6 +38,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.line_syntax import decode_conf
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.system.atomicfile import write_atomically
 
 _FORMAT = 1
 _MANIFEST, _CIB = "manifest.json", "cib.xml"

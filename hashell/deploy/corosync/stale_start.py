@@ -16,7 +16,7 @@ from hashell.model.quorum.start_alone import list_replicated
 from hashell.model.values.scalars import integer
 from hashell.model.workloads import PROFILES
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
+from hashell.system.limited_reads import read_text
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

@@ -14,7 +14,6 @@ from hashell.deploy.host_setup.latency import choose_token_timeout, measure_late
 from hashell.deploy.progress_events import warn
 from hashell.deploy.setup_plan import Step
 from hashell.model.diagnostics import HashellError
-from hashell.stack import cloud
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.corosyncconf.timing import (
@@ -24,6 +23,7 @@ from hashell.stack.corosyncconf.timing import (
     TOLERANT_TOKEN_MS,
     default_consensus,
 )
+from hashell.system import cloud
 
 _MINORITY_QUORUM_OPTIONS = ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale")
 

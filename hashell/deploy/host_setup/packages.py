@@ -14,10 +14,10 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, map_hosts, this_host
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
-from hashell.distribution import OS_RELEASE, format_install
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.release import VERSION
+from hashell.system.distribution import OS_RELEASE, format_install
 
 _SECONDS = 900.0
 _FORMAT = "$(SOURCESENTRY)|$(REPO_URI)"

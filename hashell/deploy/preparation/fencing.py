@@ -27,7 +27,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import PLACEHOLDER
 from hashell.model.text.decoding import decode_text
 from hashell.model.values.scalars import is_true
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 _SECONDS = 10
 _CREDENTIALS = "check username= and the content of password_file="

@@ -14,10 +14,10 @@ from hashell.deploy import prerequisites
 from hashell.deploy.host_setup import packages
 from hashell.deploy.host_setup.addresses import is_used
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage, Task
-from hashell.distribution import format_install
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.query import CibQuery
+from hashell.system.distribution import format_install
 
 T = TypeVar("T")
 Interface = IPv4Interface | IPv6Interface

@@ -9,10 +9,10 @@ from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
 from hashell.deploy.host_setup.system import label_daemon, write_unit
 from hashell.deploy.remote_nodes.sysconfig import Settings
-from hashell.distribution import format_install
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text
-from hashell.stack.sysconfig_files import find_settings
+from hashell.system.distribution import format_install
+from hashell.system.sysconfig_files import find_settings
 
 # systemd unit by program name, hashell's first.
 SERVICES = {"hashell-remoted": "hashell-remoted", "pacemaker-remoted": "pacemaker_remote"}

@@ -19,10 +19,10 @@ from hashell.client.host import Host, last_line
 from hashell.deploy.progress_events import ProgressCallback, note
 from hashell.deploy.rolling_upgrade import stack_control
 from hashell.deploy.rolling_upgrade.stack_control import HASHELL, Stack
-from hashell.distribution import format_upgrade
 from hashell.model.text.input_limits import InputTooLarge, format_size
-from hashell.stack.launcher import python_command
-from hashell.stack.limited_reads import read_file
+from hashell.system.distribution import format_upgrade
+from hashell.system.launcher import python_command
+from hashell.system.limited_reads import read_file
 
 _SECONDS = 600.0
 FILES = "find hashell -name '*.py' | LC_ALL=C sort | xargs sha256sum"

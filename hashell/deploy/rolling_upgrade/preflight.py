@@ -13,7 +13,6 @@ from hashell.deploy.corosync.conf_validation import conf_warnings, validate_conf
 from hashell.deploy.rolling_upgrade import ignored_settings
 from hashell.deploy.rolling_upgrade.host_facts import Facts
 from hashell.deploy.rolling_upgrade.stack_control import HASHELL, PACEMAKER, Stack
-from hashell.distribution import format_install
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.model.cib.feature_set import effective_feature_set
 from hashell.model.cib.node_kinds import remote_nodes
@@ -30,6 +29,7 @@ from hashell.ra.fence_agents import candidate_paths, pacemaker_candidate_paths
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.stonithd.self_fencing import AGENT as WATCHDOG_AGENT
 from hashell.stack.supervisor.installation import ACCESS_ADVICE
+from hashell.system.distribution import format_install
 
 _LEAST_FREE = 100  #: MiB
 # Cluster properties and resource meta attributes that only hashell supports.

@@ -15,11 +15,11 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model import rolling_markers
 from hashell.settings import NodeSettings
+from hashell.system.atomicfile import write_atomically
 
 
 @dataclass(frozen=True)

@@ -17,9 +17,9 @@ from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_second
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text, encode_text
 from hashell.stack.supervisor.startup_checks import BESIDE_SBD, WITH_SBD
-from hashell.stack.sysconfig_files import find_settings
 from hashell.stack.watchdog.sbd import read_variables
 from hashell.stack.watchdog.sbd_config import Variables
+from hashell.system.sysconfig_files import find_settings
 
 _SBD_PART = Path("/etc/systemd/system/sbd.service.d/hashelld.conf")
 _MODULE = Path("/etc/modules-load.d/hashell-watchdog.conf")

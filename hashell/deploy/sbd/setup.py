@@ -10,7 +10,6 @@ from hashell.client.host import Host
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import MAX_DEVICES, TIMEOUTS, Timeouts, choose_timeouts, parse_devices
-from hashell.distribution import format_install
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.decoding import decode_text
@@ -18,6 +17,7 @@ from hashell.model.text.suspicious_characters import check_lines
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.watchdog.sbd import SCHEMAS
 from hashell.stack.watchdog.sbd_config import Variables
+from hashell.system.distribution import format_install
 
 WATCHDOG_DEVICE, CRASHDUMP = "watchdog-device", "crashdump-watchdog-timeout"
 

@@ -14,7 +14,6 @@ from functools import cache
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from hashell.distribution import format_install
 from hashell.grammar.agent_metadata import AgentInfo, Parameter, is_fencer_parameter, package_of
 from hashell.grammar.checks.addresses import (
     check_netmasks,
@@ -63,6 +62,7 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.durations import interval_ms, parse_interval
 from hashell.model.values.misreadings import check_interval
 from hashell.model.values.scalars import boolean
+from hashell.system.distribution import format_install
 
 META_ATTRIBUTES = frozenset(META)
 _GROUP_META = META_ATTRIBUTES - {"clone-max", "clone-min", "clone-node-max", "interleave", "notify", "promotable"}

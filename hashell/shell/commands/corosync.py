@@ -17,7 +17,7 @@ from hashell.model.secrets import redact_file
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
+from hashell.system.limited_reads import read_text
 
 if TYPE_CHECKING:
     from hashell.status.membership.ring_status import RingView
@@ -130,9 +130,9 @@ def tune(session: Session, words: list[str]) -> None:
     form = session.options.form
     from hashell.model.query import CibQuery
     from hashell.model.query.dlm import uses_dlm
-    from hashell.stack.cloud import detect_local_cloud
     from hashell.status.membership import output_formats
     from hashell.status.membership.token_proposal import propose
+    from hashell.system.cloud import detect_local_cloud
 
     settings = _settings(session)
     view, has_dlm = _view(session, settings), False

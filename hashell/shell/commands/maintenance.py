@@ -15,7 +15,7 @@ from hashell.operations.actions import Action
 from hashell.shell.commands.actions import run_actions
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
-from hashell.stack.launcher import python_command
+from hashell.system.launcher import python_command
 
 
 def on(session: Session, words: list[str]) -> None:

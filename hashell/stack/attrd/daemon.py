@@ -12,7 +12,6 @@ from types import MappingProxyType
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import Rc
 from hashell.model.exit_codes import ExitCode
 from hashell.model.text.xml_format import parse
@@ -32,6 +31,7 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.lrmd.alerts import Alerter
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.peers.peer_cache import Peer
+from hashell.system.atomicfile import write_atomically
 
 _RECONNECT_SECONDS = 1.0
 # A burst of updates shares one write of the snapshot.

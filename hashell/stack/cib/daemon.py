@@ -13,7 +13,6 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.model.cib import acl
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.sections import HIGHEST_SCHEMA
@@ -42,6 +41,7 @@ from hashell.stack.wire.corosync.key_link import KeyLink
 from hashell.stack.wire.pacemaker.ipc_server import Client, Request
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids, unix_groups
 from hashell.stack.wire.peers.peer_cache import Peer
+from hashell.system.atomicfile import write_atomically
 
 SERVICES = ("cib_rw", "cib_ro", "cib_shm")
 # Directory of the schemas that Pacemaker's tools support.

@@ -12,10 +12,10 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import copy_without_status
 from hashell.model.text.xml_format import parse
 from hashell.stack.cib.storage import LoadedCib, prepare_loaded
+from hashell.system.atomicfile import write_atomically
 
 log = logging.getLogger("cib")
 

@@ -17,7 +17,6 @@ from typing import ClassVar
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
@@ -28,10 +27,11 @@ from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.embedded import plan
 from hashell.stack.embedded.plan import Plan
 from hashell.stack.embedded.remote_nodes import Remotes
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, kill_marked, marked_processes
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
+from hashell.system.atomicfile import write_atomically
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 _FIRST_PORT, _PORT_STEP, _PORT_TRIES = 5405, 10, 500
 _FENCED_SECONDS = 2.0

@@ -11,12 +11,12 @@ import signal
 from collections.abc import Iterable
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.stack.embedded import plan as embedded_plan
 from hashell.stack.embedded.plan import Plan
 from hashell.stack.embedded.remote_node_launcher import daemon_file
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE, kill_marked, marked_processes
+from hashell.system.atomicfile import write_atomically
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 _KEY_BYTES = 256
 _POLL_SECONDS = 0.05

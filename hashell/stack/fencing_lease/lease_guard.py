@@ -19,10 +19,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from hashell.atomicfile import write_atomically
 from hashell.ra.virtual_ip.address_guard import NotCovered
 from hashell.stack.fencing_lease.network_interfaces import list_addresses, list_interfaces
 from hashell.stack.fencing_lease.packet_filter import OPEN, Filter, address_key, is_filter_pinned, pin_directory
+from hashell.system.atomicfile import write_atomically
 
 # Seconds to wait for the membership daemon to restore removed pins, and the polling interval.
 _REPIN_TIMEOUT, _PAUSE = 2.0, 0.05

@@ -18,7 +18,6 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Generic, TypeVar
 
-from hashell.linuxcalls import open_process
 from hashell.model.operation import OperationResult
 from hashell.model.text.control_characters import strip_controls
 from hashell.ra import daemon_search
@@ -37,6 +36,7 @@ from hashell.stack.lrmd.event_policy import fetch_policy, is_host_stopping
 from hashell.stack.lrmd.operation import MONITORS, PASSIVE_ACTIONS, is_running
 from hashell.stack.process_setup import start_worker_pool
 from hashell.stack.wire.cib.client import CibError
+from hashell.system.linuxcalls import open_process
 
 #: Seconds from an event to its report. In this time, init reaps the daemon, and a restart creates the new one.
 SETTLE_SECONDS = 0.25

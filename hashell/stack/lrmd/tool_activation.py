@@ -15,7 +15,7 @@ from pathlib import Path
 from hashell.ra.environment import tools_socket
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 _SERVER = "hashell.agenttools.server"
 _PAUSE_SECONDS = 60.0

@@ -21,7 +21,6 @@ from hashell.stack.corosyncconf.diagnostics import ConfRule, ConfUnreadable, Rin
 from hashell.stack.corosyncconf.links import crypto_names, link_numbers
 from hashell.stack.corosyncconf.nodes import ConfNode, find_local, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf, printable
-from hashell.stack.limited_reads import read_file, read_text
 from hashell.stack.membership.effective_config import EffectiveConfig, build_effective_config, find_short_timeouts
 from hashell.stack.membership.ipc.callers import Callers
 from hashell.stack.membership.ipc.cfg import CfgService
@@ -41,6 +40,7 @@ from hashell.stack.membership.survivor_service import SurvivorService
 from hashell.stack.membership.token_tuner import TokenTuner
 from hashell.stack.membership.transport.knet.config_loader import check_key, knet_config
 from hashell.stack.membership.witness_service import WitnessService
+from hashell.system.limited_reads import read_file, read_text
 
 log = logging.getLogger("membership")
 # mlockall() flags from asm-generic/mman.h.

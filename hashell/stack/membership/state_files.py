@@ -11,9 +11,9 @@ import os
 import struct
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.model.quorum.witness import ANY_TERM
 from hashell.stack.membership.totem.ring_state import RING_MASK, is_older_ring
+from hashell.system.atomicfile import write_atomically
 
 # Ring sequence numbers reserved per write, so that forming a ring after a node failure does not wait for a disk.
 _AHEAD = 4096

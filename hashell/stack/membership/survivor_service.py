@@ -10,9 +10,9 @@ import sys
 
 from hashell.stack.background_tasks import BackgroundTasks
 from hashell.stack.effects import Effect
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
 from hashell.stack.membership.effects import StartAlone, StoreSurvivorRecord
 from hashell.stack.membership.ring_host import RingHost
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 # The attempt is a client of the other daemons, like `cluster unblock`, so it is a program rather than an import.
 _PROGRAM = "hashell.operations.start_alone"

@@ -12,12 +12,12 @@ import time
 
 from hashell.model.timing.formulas import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.cloud import detect_local_cloud
 from hashell.stack.effects import Effect
 from hashell.stack.membership.auto_token_timeout.common_token import CommonToken
 from hashell.stack.membership.auto_token_timeout.estimator import LEAST, TokenEstimator
 from hashell.stack.membership.ring_host import RingHost
 from hashell.stack.wire.corosync.cmap import CmapType
+from hashell.system.cloud import detect_local_cloud
 
 AUTO_TOKEN_KEY = "totem.hashell_token"
 ALARMS = "runtime.token.false_alarms"  # total of all members over the last day

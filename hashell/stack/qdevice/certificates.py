@@ -15,8 +15,8 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, pkcs12
 
-from hashell.linuxcalls import open_memory
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
+from hashell.system.linuxcalls import open_memory
 
 FOLDER = Path("/etc/corosync/qdevice/net")
 #: Both below FOLDER.

@@ -12,10 +12,10 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.stack.remoted.relay import Relay
 from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE
 from hashell.stack.wire.pacemaker.ipc_server import Request
+from hashell.system.atomicfile import write_atomically
 
 # Where Pacemaker's tools find their own schemas and the cluster's.
 INSTALLED, RECEIVED = Path("/usr/share/pacemaker"), Path("/var/lib/pacemaker/schemas")

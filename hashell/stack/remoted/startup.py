@@ -8,13 +8,13 @@ from pathlib import Path
 
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import sanitize_daemon_environment
 from hashell.stack.process_setup import run_daemon
 from hashell.stack.remoted import daemon
 from hashell.stack.supervisor.directories import make_remote_directories
 from hashell.stack.supervisor.lazy_imports import find_broken_modules
 from hashell.stack.supervisor.settings_file import read_settings
 from hashell.stack.wire.ipc.connection_files import remove_stale_dirs
+from hashell.system.launcher import sanitize_daemon_environment
 
 
 def serve(file: str) -> int:

@@ -17,12 +17,12 @@ from typing import NamedTuple
 
 from lxml import etree
 
-from hashell.atomicfile import make_files_private, write_atomically
 from hashell.model.cib.digest import digest_v1
 from hashell.model.faults import Fault, FaultId
 from hashell.model.text.xml_format import parse, pretty
 from hashell.model.values.scalars import integer
 from hashell.stack.fault_reports import report_fault
+from hashell.system.atomicfile import make_files_private, write_atomically
 
 log = logging.getLogger(__name__)
 

@@ -16,7 +16,6 @@ from typing import ClassVar
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.model.agent_metadata import AgentMetadata, parse_metadata
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
@@ -65,7 +64,8 @@ from hashell.stack.wire.peers.peer_cache import Peer
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.client import CHECK_STOP, WITHDRAW
 from hashell.stack.wire.stonithd.operation import SUCCESS, Outcome
-from hashell.timeouts import running_timeout
+from hashell.system.atomicfile import write_atomically
+from hashell.system.timeouts import running_timeout
 
 _PACEMAKERD = "pacemakerd"
 _WATCHDOG_PERIOD = 2.0

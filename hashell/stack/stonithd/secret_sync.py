@@ -21,7 +21,7 @@ from hashell.model.values.scalars import is_true
 from hashell.ra.secrets import SecretMissing, resolve, secrets_folder
 from hashell.ra.subprocess_runner import RunningProcess
 from hashell.settings import NodeSettings
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 log = logging.getLogger(__name__)
 

@@ -13,11 +13,11 @@ import stat
 from pathlib import Path
 from typing import ClassVar
 
-from hashell.atomicfile import make_files_private
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.connection_files import fallback_ipc_dir
+from hashell.system.atomicfile import make_files_private
 
 _FOR_OTHERS_TO_WRITE = stat.S_IWGRP | stat.S_IWOTH
 

@@ -34,7 +34,6 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.fault_reports import FaultSender, receive_reports
 from hashell.stack.internal_errors import CrashingInputs
-from hashell.stack.limited_reads import read_text
 from hashell.stack.process_setup import allow_many_files, log_level, run_daemon
 from hashell.stack.supervisor import state_machine
 from hashell.stack.supervisor.fault_tracker import FaultTracker
@@ -49,6 +48,7 @@ from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.watchdog.self_fencing import own_file, read_protection
 from hashell.stack.wire.ipc.frame import abstract_address
 from hashell.stack.wire.ipc.service_names import peer_of, trusted_servers
+from hashell.system.limited_reads import read_text
 
 _PR_SET_PDEATHSIG = 1
 _PR_SET_NAME = 15

@@ -9,7 +9,7 @@ import select
 import signal
 import time
 
-from hashell.linuxcalls import open_process, signal_process
+from hashell.system.linuxcalls import open_process, signal_process
 
 NODE_VARIABLE = "HASHELL_NODE"
 

@@ -8,7 +8,7 @@ from typing import ClassVar
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.limited_reads import read_settings_text
+from hashell.system.limited_reads import read_settings_text
 
 
 class BadSettings(Diagnostic):

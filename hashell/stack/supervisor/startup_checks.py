@@ -14,13 +14,13 @@ from typing import ClassVar
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
-from hashell.stack.limited_reads import read_file
 from hashell.stack.supervisor.node_lock import SUPERVISOR, AlreadyRunning, lock_holder, process_facts
 from hashell.stack.supervisor.systemd_notify import ServiceManager
 from hashell.stack.watchdog import sbd
 from hashell.stack.wire.ipc import service_names
 from hashell.stack.wire.ipc.connection_files import IpcNameInUse
 from hashell.stack.wire.ipc.frame import Credentials
+from hashell.system.limited_reads import read_file
 
 _FIRST = ("pacemakerd", "cmap")  # served by the supervisor's children; a membership-only node has just cmap
 

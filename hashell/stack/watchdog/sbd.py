@@ -10,11 +10,11 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.stack.limited_reads import read_text
-from hashell.stack.sysconfig_files import find_settings
 from hashell.stack.watchdog.device import is_watchdog, read_attribute
 from hashell.stack.watchdog.sbd_config import Variables
 from hashell.stack.watchdog.sbd_options import SbdOptions, parse_options
+from hashell.system.limited_reads import read_text
+from hashell.system.sysconfig_files import find_settings
 
 PID_FILE = Path("/run/sbd.pid")
 PROGRAM = Path("/usr/sbin/sbd")

@@ -7,11 +7,11 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
 from hashell.stack.watchdog import sbd
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_text
 
 # Environment variable (from /etc/default/pacemaker) with the watchdog that hashelld may use, or `no`.
 _DEVICE_VARIABLE, _USUAL_DEVICE = "HASHELL_WATCHDOG", "/dev/watchdog"

@@ -9,17 +9,17 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from hashell.atomicfile import write_atomically
 from hashell.model.operation.possibly_active import list_possibly_active
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_text
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.corosync.binary_codec import CodecError
 from hashell.stack.wire.corosync.ipc_clients import CorosyncError, CpgClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.timeouts import running_timeout
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_text
+from hashell.system.timeouts import running_timeout
 
 REMEDY = "start the nodes that are down, or end the maintenance so that the cluster can stop the resources"
 _CLIENT = "hashelld"

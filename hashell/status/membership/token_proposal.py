@@ -18,7 +18,6 @@ from collections.abc import Iterator
 from hashell.lightclass import dataclass, replace
 from hashell.model.timing.token_checks import DLM_REASON, DLM_TOKEN_MS
 from hashell.model.values.scalars import integer
-from hashell.stack.cloud import Cloud
 from hashell.stack.corosyncconf.timing import (
     DROPOUT_SECONDS,
     FAST_TOKEN_MS,
@@ -30,6 +29,7 @@ from hashell.stack.corosyncconf.timing import (
 )
 from hashell.status.membership.lease_view import LeaseView
 from hashell.status.membership.ring_status import RingView
+from hashell.system.cloud import Cloud
 
 MAX_TOKEN_SECONDS = 30.0
 MIN_MEASURED_MINUTES = 10  # minutes of measurements required for a proposal

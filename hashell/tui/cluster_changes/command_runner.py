@@ -21,7 +21,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.hazards import Hazard
 from hashell.model.secrets import has_secret_argument, redact_command, redact_configuration
 from hashell.model.text.xml_format import parse
-from hashell.stack.launcher import python_command
+from hashell.system.launcher import python_command
 
 # Seconds that an interrupted command gets to clean up.
 _CLEANUP_SECONDS = 10.0

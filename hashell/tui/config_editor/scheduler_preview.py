@@ -11,8 +11,8 @@ from lxml import etree
 
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.prediction.forecast import Forecast
-from hashell.stack.launcher import python_command
 from hashell.status.membership.ring_status import RingView
+from hashell.system.launcher import python_command
 from hashell.tui.child_process import kill_child, start_child
 
 # If ACLs hide part of the configuration, a preview of the rest would be wrong.

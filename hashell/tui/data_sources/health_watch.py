@@ -9,8 +9,8 @@ from collections.abc import Callable, Sequence
 
 from hashell.health.results import Check, State
 from hashell.model.hints import Advice
-from hashell.stack.launcher import python_command
 from hashell.status.dashboard.problem import Problem
+from hashell.system.launcher import python_command
 from hashell.tui.child_process import read_output
 
 _FIRST_DELAY, _INTERVAL, _TIMEOUT = 5.0, 60.0, 300.0

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING
 
 from lxml.etree import _Element as Element
 
-from hashell.atomicfile import write_atomically
 from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes
 from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
 from hashell.authoring.validation import is_fatal
@@ -37,7 +36,8 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.hazards import Hazard
 from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
-from hashell.stack.limited_reads import read_text
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_text
 from hashell.tui.draft.changes import GONE, differences
 from hashell.tui.draft.command_log import (
     COMMIT,

@@ -15,7 +15,6 @@ from pathlib import Path
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.sources import Source
 from hashell.client.undo.change import change_between
@@ -32,6 +31,7 @@ from hashell.lightclass import dataclass, replace
 from hashell.model.cib.merge import merge
 from hashell.model.text.xml_format import compact, parse
 from hashell.ra.orphans import read_start_time
+from hashell.system.atomicfile import write_atomically
 from hashell.tui.draft.changes import differences
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from hashell.client.fencing.history import FencingEvent
 from hashell.client.sources import FileSource
 from hashell.model.text.typed_json import from_json, to_json
-from hashell.stack.launcher import python_command
+from hashell.system.launcher import python_command
 from hashell.tui.child_process import kill_child, start_child
 from hashell.tui.data_sources.clusters import MonitorTarget
 from hashell.tui.history.timeline.entries import TimelineEntry

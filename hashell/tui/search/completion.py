@@ -7,7 +7,7 @@ import os
 from collections.abc import Callable
 
 from hashell.client.sources import FileSource, Source
-from hashell.stack.launcher import python_command
+from hashell.system.launcher import python_command
 from hashell.tui.child_process import read_output
 
 # Timeout for a completion request, in seconds.

@@ -11,11 +11,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from hashell.atomicfile import sync_directory, write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery
 from hashell.model.workloads import profile_of
+from hashell.system.atomicfile import sync_directory, write_atomically
 
 if TYPE_CHECKING:
     from lxml.etree import _Element

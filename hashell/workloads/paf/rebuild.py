@@ -19,11 +19,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from hashell.atomicfile import sync_directory, write_atomically
 from hashell.client.diagnostics import failed
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
+from hashell.system.atomicfile import sync_directory, write_atomically
 from hashell.workloads.paf.instance import Instance, describe_error
 
 #: The share of the old data's size that must be free, which allows for some growth since the failover.

@@ -17,11 +17,11 @@ from hashell.deploy.setup_options import Options
 from hashell.lightclass import replace
 from hashell.model.timing.formulas import SBD_LAG, RingTiming
 from hashell.settings import NodeSettings
-from hashell.stack.cloud import AWS
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.timing import TOLERANT_TOKEN_MS, default_consensus
 from hashell.stack.membership.effective_config import compute_totem_values
+from hashell.system.cloud import AWS
 from tests.deploy.host_setup.fake_host import Machine
 from tests.stack.dmi import NITRO, write_dmi
 

@@ -8,7 +8,7 @@ import os
 from collections.abc import Mapping
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
+from hashell.system.atomicfile import write_atomically
 from tests.lab.harness.peerlab import REPO
 
 #: What begins so is the least of all portions, and the most; everything else is a sum.

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.cloud import AWS
 from hashell.stack.membership import token_tuner
 from hashell.stack.membership.auto_token_timeout.common_token import CommonToken
 from hashell.stack.membership.auto_token_timeout.estimator import TokenEstimator
 from hashell.stack.membership.token_tuner import ALARMS
+from hashell.system.cloud import AWS
 from tests.stack.membership.loopback_ring import Lab
 from tests.support.patience import until
 

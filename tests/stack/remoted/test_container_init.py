@@ -9,8 +9,8 @@ import sys
 
 import pytest
 
-from hashell.stack.launcher import with_hashell_pythonpath
 from hashell.stack.remoted import container_init
+from hashell.system.launcher import with_hashell_pythonpath
 
 SETTINGS = """# for this host
 PCMK_remote_port=3500

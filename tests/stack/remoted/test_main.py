@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from hashell.stack.launcher import python_command, with_hashell_pythonpath
+from hashell.system.launcher import python_command, with_hashell_pythonpath
 
 
 def say(module: str, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:

@@ -33,5 +33,5 @@ def test_watchdog_must_run_and_expire_before_the_clusters_timeout(tmp_path, monk
 def test_the_default_timeout_is_not_assumed(tmp_path, monkeypatch, environment):
     (tmp_path / "sbd.pid").write_text("77\n")
     monkeypatch.setattr(daemon, "process_facts", lambda pid: ("sbd", 1))
-    monkeypatch.setattr("hashell.stack.sysconfig_files.DIRECTORIES", (tmp_path,))
+    monkeypatch.setattr("hashell.system.sysconfig_files.DIRECTORIES", (tmp_path,))
     assert not daemon.is_watchdog_sufficient(parse('<lrmd_op lrmd_watchdog="10s"/>'), environment, tmp_path / "sbd.pid")

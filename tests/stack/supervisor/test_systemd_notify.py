@@ -5,9 +5,9 @@ from __future__ import annotations
 import socket
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.stack.supervisor.node_process import PauseLimit
 from hashell.stack.supervisor.systemd_notify import ServiceManager
+from hashell.system.atomicfile import write_atomically
 
 
 def test_systemd_receives_ready_watchdog_and_stopping(tmp_path: Path) -> None:

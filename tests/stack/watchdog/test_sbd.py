@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from hashell.stack import sysconfig_files
 from hashell.stack.watchdog import device, sbd, self_fencing
+from hashell.system import sysconfig_files
 
 PID = 70
 WATCHDOG = "/dev/zero"  #: a character device that the test's sysfs declares a watchdog

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hashell.lightclass import replace
-from hashell.stack.cloud import AZURE, GOOGLE, Cloud
 from hashell.status.membership.token_proposal import propose
+from hashell.system.cloud import AZURE, GOOGLE, Cloud
 from tests.status.membership.samples import FLAT, VAGUE, late, seen
 
 

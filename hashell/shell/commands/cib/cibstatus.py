@@ -13,7 +13,6 @@ from pathlib import Path
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.history.history_files import read_input
 from hashell.lightclass import replace
@@ -28,7 +27,8 @@ from hashell.shell.command_definitions.cibstatus import OPERATIONS, PREVIEW_WORD
 from hashell.shell.commands.cib.shadow import shadow_path
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
-from hashell.stack.limited_reads import read_file
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_file
 
 
 def _simulated_status(session: Session) -> TrialStatus:

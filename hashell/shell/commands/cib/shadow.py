@@ -13,7 +13,6 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.authoring.declarative_config.secret_masking import restore_secrets_by_id
 from hashell.authoring.deletion_checks import deleted_resources, resources_of
 from hashell.authoring.record_keeping import is_same_configuration, keep_records
@@ -41,6 +40,7 @@ from hashell.shell.command_results import run_and_wait
 from hashell.shell.commit_preview import show_disruption
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+from hashell.system.atomicfile import write_atomically
 
 
 def shadow_path(session: Session, name: str) -> Path:

@@ -18,7 +18,7 @@ from hashell.model.secrets import redact_diff, redact_file
 from hashell.model.text.input_limits import InputTooLarge
 from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 #: A copied or compared file passes through memory several times.
 _MAX_BYTES = 128 << 20

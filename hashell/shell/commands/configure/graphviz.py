@@ -6,10 +6,10 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+from hashell.system.atomicfile import write_atomically
 
 
 def graph(session: Session, words: list[str]) -> None:

@@ -7,7 +7,6 @@ import re
 import subprocess
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.authoring.wizards import Wizard, is_wizard, load_wizard, wizard_names
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.statements import Mode
@@ -17,7 +16,8 @@ from hashell.shell.commands.configure.load_command import apply_loaded
 from hashell.shell.commands.script.wizards import parse_assignments
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
-from hashell.stack.limited_reads import read_settings_text
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_settings_text
 
 
 def template_directory() -> Path:

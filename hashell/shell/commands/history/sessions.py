@@ -10,14 +10,14 @@ import shutil
 import tarfile
 from pathlib import Path
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.history.history_files import Records, stored_records
 from hashell.history.live_records import LiveRecords
 from hashell.shell.commands.history_logs import fetch_live_records, note_session_only, session_records
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
-from hashell.stack.limited_reads import read_settings_text
+from hashell.system.atomicfile import write_atomically
+from hashell.system.limited_reads import read_settings_text
 
 _NAME = re.compile(r"[A-Za-z0-9_][\w.-]*\Z")
 

@@ -17,7 +17,7 @@ from hashell.shell.command_definitions.cibstatus import PREVIEW_WORDS
 from hashell.shell.commands.cib.cibstatus import print_scores
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 
 def peinputs(session: Session, words: list[str]) -> None:

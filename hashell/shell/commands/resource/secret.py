@@ -10,7 +10,6 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.secrets.inventory import OK
 from hashell.client.secrets.value_reader import STDIN, read_value, validate_value
@@ -30,6 +29,7 @@ from hashell.settings import cache_dir
 from hashell.shell.command_options import Arguments
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+from hashell.system.atomicfile import write_atomically
 
 _USAGE = (
     "secret RESOURCE set PARAMETER [VALUE|--file PATH] | secret RESOURCE stash|unstash|delete|show|check|sync "

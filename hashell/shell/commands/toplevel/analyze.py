@@ -10,13 +10,13 @@ from hashell.analysis.document import Request, analyze, find_last_time
 from hashell.analysis.page import render_page
 from hashell.analysis.text import render_text
 from hashell.analysis.timeline import Timeline
-from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.history.log_files import MOST_LINES
 from hashell.shell.command_options import Arguments
 from hashell.shell.report_mode import open_in_scratch, show_progress, use_time_zone
 from hashell.shell.session import Session
 from hashell.status.time_formats import parse_time
+from hashell.system.atomicfile import write_atomically
 
 
 def analyze_report(session: Session, words: Arguments) -> None:

@@ -101,9 +101,9 @@ def _predict_refusals(session: Session, risks: Iterable[Risk], place: Place) -> 
 
 def fmt(session: Session, words: Arguments) -> ExitCode:
     """Reformat configuration files in place, or standard input to standard output for `-`."""
-    from hashell.atomicfile import write_atomically
     from hashell.grammar.parse.parser import CrmParser
     from hashell.grammar.render.formatter import format_text
+    from hashell.system.atomicfile import write_atomically
 
     parser = CrmParser()
     differs = False

@@ -23,7 +23,7 @@ from hashell.stack.wire.corosync.binary_codec import (
 )
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.service_names import trusted_servers
-from hashell.timeouts import running_timeout
+from hashell.system.timeouts import running_timeout
 
 BUFFER = 1048576
 _TIMEOUT = 30.0

@@ -21,7 +21,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied, PacemakerClient
 from hashell.stack.wire.pacemaker.envelope import Envelope, make_reference
-from hashell.timeouts import running_timeout
+from hashell.system.timeouts import running_timeout
 
 CALL_TIMEOUT = 30.0
 

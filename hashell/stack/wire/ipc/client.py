@@ -21,7 +21,7 @@ from hashell.stack.wire.ipc.datagrams import CREDENTIALS_SPACE, largest_datagram
 from hashell.stack.wire.ipc.frame import Credentials, Handshake
 from hashell.stack.wire.ipc.service_names import ServedByStranger
 from hashell.stack.wire.ipc.wakeup_notifier import WakeBytes
-from hashell.timeouts import running_timeout
+from hashell.system.timeouts import running_timeout
 
 _RETRY_SECONDS = 0.01
 _CLOSE_SECONDS = 10.0

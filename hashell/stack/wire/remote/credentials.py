@@ -10,7 +10,7 @@ from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 DEFAULT_KEY = Path("/etc/pacemaker/authkey")
 # The environment variable that overrides the key's path.

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import hashell
-from hashell import distribution
+from hashell.system import distribution
 
 
 @pytest.mark.parametrize(

@@ -11,13 +11,13 @@ from hashell.client.host import all_hosts, this_host
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-from hashell.stack.limited_reads import read_settings_text
+from hashell.system.limited_reads import read_settings_text
 
 SOURCE = Path(hashell.__file__).parent
 #: The modules that read files directly, with their number of reads, by the reason why they may.
 READERS = {
     "the shared reader and its input from a pipe": {
-        "authoring/input_files.py": 1, "client/secrets/value_reader.py": 1, "stack/limited_reads.py": 1,
+        "authoring/input_files.py": 1, "client/secrets/value_reader.py": 1, "system/limited_reads.py": 1,
     },
     "archives, logs and file signatures, read in part or with a limit of their own": {
         "client/sources.py": 3, "deploy/archive/backup.py": 1, "deploy/rolling_upgrade/install_wheel.py": 1,
@@ -33,11 +33,11 @@ READERS = {
     "files of the kernel, the distribution or another program": {
         "agenttools/drbd_fence_peer.py": 1, "agenttools/drbd_state.py": 1, "cli.py": 1, "client/user_identity.py": 3,
         "client/voters.py": 1, "deploy/corosync/conf_updates.py": 1, "deploy/host_setup/addresses.py": 1,
-        "deploy/host_setup/packages.py": 2, "workloads/paf/instance.py": 2, "distribution.py": 1,
+        "deploy/host_setup/packages.py": 2, "workloads/paf/instance.py": 2, "system/distribution.py": 1,
         "health/probe_script.py": 2, "ra/exec_errors.py": 1, "ra/lsb.py": 1, "ra/replication_links.py": 2,
         "ra/systemd.py": 1, "ra/systemd_agent_stops.py": 2, "ra/virtual_ip/actions.py": 1,
         "shell/commands/cluster/crash_testing.py": 1, "shell/commands/cluster/install_tools.py": 1,
-        "stack/boot_id.py": 2, "stack/cloud.py": 1, "stack/embedded/remote_node_launcher.py": 2,
+        "stack/boot_id.py": 2, "system/cloud.py": 1, "stack/embedded/remote_node_launcher.py": 2,
         "stack/fencing_lease/packet_filter.py": 1, "stack/membership/daemon.py": 1,
         "stack/remoted/container_init.py": 1, "stack/supervisor/liveness_checks.py": 2,
         "stack/supervisor/process_cleanup.py": 1, "stack/tickle/sockets.py": 1, "stack/watchdog/device.py": 4,
@@ -92,7 +92,7 @@ def find_readers() -> Counter[str]:
 def test_no_code_bypasses_the_shared_reader() -> None:
     allowed = sum(map(Counter, READERS.values()), Counter())
     unlisted = find_readers() - allowed
-    assert not unlisted, "use hashell.stack.limited_reads, or list the module with its reason"
+    assert not unlisted, "use hashell.system.limited_reads, or list the module with its reason"
 
 
 @pytest.mark.parametrize(("encoding", "newline"), [("utf-8-sig", "\r\n"), ("utf-16", "\n"), ("utf-8", "\r")])

@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 
-from hashell.linuxcalls import open_memory, open_process, signal_process
+from hashell.system.linuxcalls import open_memory, open_process, signal_process
 
 
 @pytest.fixture(params=["of this Python", "by ctypes"])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.atomicfile import write_atomically
+from hashell.system.atomicfile import write_atomically
 
 
 def mode(path: Path) -> int:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.launcher import HOME, install_command, python_command, sanitize_path, with_hashell_pythonpath
+from hashell.system.launcher import HOME, install_command, python_command, sanitize_path, with_hashell_pythonpath
 
 SOURCES = Path(HOME) / "hashell"
 #: Modules that nothing has loaded before our code does, in the command line, a daemon or an agent.

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.stack.sysconfig_files import DIRECTORIES, find_settings
+from hashell.system.sysconfig_files import DIRECTORIES, find_settings
 
 
 @pytest.mark.parametrize(("name", "unit"), [("sbd", "sbd"), ("pacemaker", "pacemaker_remote")])

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-from hashell.stack.limited_reads import read_file
+from hashell.system.limited_reads import read_file
 
 #: hashell's units read both in this order, so a variable in the second overrides the first.
 DIRECTORIES = (Path("/etc/default"), Path("/etc/sysconfig"))

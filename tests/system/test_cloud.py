@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.settings import NodeSettings
-from hashell.stack.cloud import AWS, AZURE, GOOGLE, Cloud, detect_local_cloud
+from hashell.system.cloud import AWS, AZURE, GOOGLE, Cloud, detect_local_cloud
 from tests.stack.dmi import NITRO, write_dmi
 
 HYPER_V = {"sys_vendor": "Microsoft Corporation", "product_name": "Virtual Machine"}

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hashell.ra.subprocess_runner import RunningProcess
-from hashell.timeouts import running_timeout
+from hashell.system.timeouts import running_timeout
 
 Pause = Callable[[float], None]
 

@@ -14,11 +14,11 @@ from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
 from hashell.client.factory import connect
 from hashell.client.sources import LiveSource
-from hashell.health.unblock import plan_unblock, read_start_alone, unblock
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.quorum.start_alone import Verdict
 from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
+from hashell.operations.unblock import plan_unblock, read_start_alone, unblock
 from hashell.settings import NodeSettings
 from hashell.stack.process_setup import setup_logging
 

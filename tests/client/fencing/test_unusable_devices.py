@@ -12,9 +12,9 @@ from lxml import etree
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing.unusable_devices import explain_unusable_devices
 from hashell.client.live_cluster import LiveCluster
-from hashell.health.unblock import require_fence_devices
 from hashell.model.diagnostics import HashellError
 from hashell.model.result_codes import ExecStatus
+from hashell.operations.unblock import require_fence_devices
 from hashell.stack.wire.stonithd.client import FenceOutcome
 from tests.grammar.constraint_text.constraints import configured
 

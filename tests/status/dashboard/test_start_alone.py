@@ -7,9 +7,9 @@ import time
 import pytest
 from lxml import etree
 
-from hashell.health.unblock import may_peer_start_alone
 from hashell.lightclass import replace
 from hashell.model.quorum.survivor_record import SurvivorRecord, SurvivorState
+from hashell.operations.unblock import may_peer_start_alone
 from hashell.overview.crm_mon.facts import facts_of
 from hashell.overview.crm_mon.report import full_report
 from hashell.overview.live.event_detection import problem_identity

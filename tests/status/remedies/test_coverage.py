@@ -16,7 +16,7 @@ from tests.status.remedies.sources import PACKAGE, find_suggestions, list_module
 TESTS = Path(__file__).parents[2]
 _LIVE = "status/remedies/test_following_live.py::test_"
 _ABSENT = "lab/incidents/test_incidents.py::test_advised_command_brings_an_absent_node_back"
-_UNBLOCK = "health/test_unblock.py::test_unblock_starts_resources_on_a_lone_node_only_after_confirmation"
+_UNBLOCK = "operations/test_unblock.py::test_unblock_starts_resources_on_a_lone_node_only_after_confirmation"
 _BROKEN_OFF = "lab/deploy/test_cluster_broken_off.py::test_interrupted_"
 _DIVERGED = "lab/databases/test_stalls.py::test_primary_that_was_fenced_after_its_demotion_is_reported_and_rebuilt"
 #: The suggestions that need real daemons or hosts, each with the test that runs the command in that situation.

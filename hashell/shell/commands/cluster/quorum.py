@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from hashell.client.diagnostics import Warned
 from hashell.grammar.editable_cib import Cib
-from hashell.health.unblock import may_peer_start_alone, plan_unblock, read_start_alone
-from hashell.health.unblock import unblock as carry_out
 from hashell.model.exit_codes import ExitCode
 from hashell.model.quorum.start_alone import Verdict
 from hashell.model.replica_list import read_primaries
 from hashell.operations.goals import Goal, State
+from hashell.operations.unblock import may_peer_start_alone, plan_unblock, read_start_alone
+from hashell.operations.unblock import unblock as carry_out
 from hashell.operations.wait import take_baseline, wait_for_transition
 from hashell.shell.command_options import Arguments
 from hashell.shell.session import Session

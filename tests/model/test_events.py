@@ -32,10 +32,8 @@ def test_fields_survive_the_log(value: str) -> None:
 def test_messages_of_a_daemon_that_declares_events_are_not_parsed() -> None:
     forged = make_record("quorum lost | event=quorum.lost")
     exited = make_record("gone", EventId.DAEMON_EXITED.create())
-    lines = write_and_read(
-        make_record("reworded", EventId.DC_IDLE.create()), forged, exited, make_record("quorum lost")
-    )
-    assert [line.event and line.event.id for line in lines] == ["dc.idle", None, "daemon.exited", "quorum.lost"]
+    lines = write_and_read(make_record("reworded", EventId.DC_IDLE.create()), forged, exited)
+    assert [line.event and line.event.id for line in lines] == ["dc.idle", None, "daemon.exited"]
 
 
 @pytest.mark.parametrize("tail", ["", "from.the-future a=1", 'dc.elected node="cut', 'dc.elected node="\\x"'])

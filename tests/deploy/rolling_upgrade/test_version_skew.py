@@ -121,7 +121,7 @@ def changes(monkeypatch: pytest.MonkeyPatch) -> list[object]:
     monkeypatch.setattr(upgrade, "VERSION", VERSION)
     monkeypatch.setattr(upgrade, "all_hosts", lambda environ: hosts)
     monkeypatch.setattr(upgrade, "member_hosts", lambda session: hosts[:2])
-    monkeypatch.setattr(upgrade, "run_job", lambda session, hosts, job, begun: started.append(job.ordered))
+    monkeypatch.setattr(upgrade, "run_job", lambda session, hosts, job, dialog, begun: started.append(job.ordered))
     monkeypatch.setattr(packages, "upgrade_packages", lambda tell, host: started.append(host))
     return started
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from hashell.analysis.incidents import Incident, Kind, Trigger
-from hashell.analysis.remedies import translate_advice, translate_command
+from hashell.analysis.remedies import translate_advice, translate_remedy
 from hashell.analysis.replay import compare_input, load_input
 from hashell.analysis.timeline import Evidence, Observation, Operation, Timeline
 from hashell.history.evidence import Severity, Window, read_message
@@ -19,6 +19,7 @@ from hashell.history.log_parser import LogLine
 from hashell.history.membership_changes import name_requester, read_fenced, read_joined
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
+from hashell.model.hints import Remedy
 from hashell.model.quorum.survivor_record import START_ALONE_CLIENT
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.prediction.impact import format_name_list
@@ -30,7 +31,7 @@ _UNKNOWN_TIMEOUT = 60.0  # assumed for the token or an operation, if the report 
 _BEFORE_RESTART = 900.0  # seconds before a boot in which a log's last words are evidence
 _FASTEST_BOOT = 15.0  # seconds
 #: The remedies that neither fence, delete nor overrule anything, and so are safe long after the incident.
-_SAFE_REMEDIES = ("resource cleanup", "resource refresh", "resource clear", "node online", "cluster start", "why ")
+_SAFE_REMEDIES = ("resource cleanup", "resource refresh", "resource clear", "node online", "cluster start", "why")
 _REGAIN_QUORUM = "bring the missing nodes back; a quorum device would let fewer nodes keep quorum"
 _MOST_EXPLAINED = 20  # resources in one incident
 #: Host evidence, the most specific first: what it means for a node, and what to check.
@@ -459,9 +460,8 @@ class Investigation:
                     f"{resource} could not {'run' if is_planned else 'be recovered'}: {reason.text}"
                     + f" [{reason.id}]" * bool(reason.id)
                 )
-                command = (
-                    translate_command(reason.remedy, self._shell) if reason.remedy.startswith(_SAFE_REMEDIES) else ""
-                )
+                remedy = Remedy(reason.remedy)
+                command = translate_remedy(remedy, self._shell) if remedy.is_any(*_SAFE_REMEDIES) else ""
                 advice = f"run `{command}`" if command else f"review {reason.id}" * bool(reason.id)
                 evidence = Evidence.about(saved, f"the scheduler finds no node for {resource}")
                 kind = "ban" if is_ban else reason.kind

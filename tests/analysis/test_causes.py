@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from hashell.analysis.remedies import CRMSH, PCS, translate_advice
+from hashell.analysis.remedies import CRMSH, PCS, translate_advice, translate_remedy
+from hashell.model.hints import Remedy
 from tests.analysis.log_lines import FENCED, LOSS, UNKNOWN
 from tests.analysis.reports import analyze_log, analyze_paths, list_causes
 
@@ -119,3 +120,21 @@ def test_advice_uses_the_cluster_shell_and_omits_commands_that_it_lacks() -> Non
     advice = "fix it; run `node online n1`; see `help Fencing`"
     assert translate_advice(advice, PCS) == "fix it; run `pcs node unstandby n1`"
     assert translate_advice(advice, CRMSH) == "fix it; run `crm node online n1`"
+
+
+@pytest.mark.parametrize(
+    ("command", "pcs", "crmsh"),
+    [
+        ("resource cleanup", "pcs resource cleanup", "crm resource cleanup"),
+        ("resource clear db", "pcs resource clear db", "crm resource clear db"),
+        ("resource refresh db n1", "pcs resource refresh db node=n1", "crm resource refresh db n1"),
+        ("resource start db", "pcs resource enable db", "crm resource start db"),
+        ("resource maintenance db off", "pcs resource meta db maintenance=false", "crm resource maintenance db off"),
+        ("configure property a=b", "pcs property set a=b", "crm configure property a=b"),
+        ("corosync status", "corosync-cfgtool -s", "corosync-cfgtool -s"),
+        ("why db", "hashell --report PATH why db", "hashell --report PATH why db"),
+        ("resource maintenance db on", "", ""),
+    ],
+)
+def test_remedy_is_translated_for_pcs_and_crmsh(command: str, pcs: str, crmsh: str) -> None:
+    assert [translate_remedy(Remedy(command), shell) for shell in (PCS, CRMSH)] == [pcs, crmsh]

@@ -11,6 +11,7 @@ from hashell.health.services import list_services
 from hashell.model.diagnostics import printable
 from hashell.model.hints import Advice, Remedy
 from hashell.model.workloads import SPARED_UNITS
+from hashell.status.dashboard.problem import abbreviate_names
 
 _ID = "libraries"
 _NAMES_SHOWN = 3
@@ -28,7 +29,7 @@ def report_replaced_libraries(context: Context) -> Iterator[Check]:
     yield from prober.gaps
     for node, results in answers.items():
         if found := results.get(_ID):
-            users, files = (_abbreviate(set(names)) for names in zip(*found))
+            users, files = (abbreviate_names(sorted(set(names)), _NAMES_SHOWN, ", ") for names in zip(*found))
             message = printable(f"{node}: an update has replaced {files}, but the old code still runs in {users}")
             if node in context.list_online("member"):
                 # An agent's stop leaves some of its units running, such as rpcbind.
@@ -39,8 +40,3 @@ def report_replaced_libraries(context: Context) -> Iterator[Check]:
             else:
                 advice = Advice("restart hashell's service on that host while all other nodes are online")
             yield Check(_ID, State.NOTE, message, advice, node)
-
-
-def _abbreviate(names: set[str]) -> str:
-    text = ", ".join(sorted(names)[:_NAMES_SHOWN])
-    return f"{text} and {len(names) - _NAMES_SHOWN} more" if len(names) > _NAMES_SHOWN else text

@@ -33,9 +33,8 @@ def with_diagnoses(board: Board, cib: _Element, now: float) -> Board:
     cause, such as a lost node.
     """
     found: tuple[Problem, ...] = ()
-    is_whole = board.have_quorum and not any(node.state == "UNCLEAN" for node in board.nodes)
     if (
-        is_whole
+        board.is_whole
         and not (board.partial or board.config_only or board.no_device)
         and len(board.resources) <= _MAX_RESOURCES
     ):

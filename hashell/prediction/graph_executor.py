@@ -12,7 +12,7 @@ from hashell.model.operation import Operation, OperationResult
 from hashell.model.result_codes import ExecStatus
 from hashell.model.values.scalars import integer
 from hashell.prediction.recorder import Recorder
-from hashell.stack.pengine import find_resource
+from hashell.stack.pengine import INF, find_resource
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from hashell.prediction.injections import Injection
     from hashell.stack.pengine import WorkingSet
     from hashell.status.listing.outline import Outline
-
-_INFINITY = 1000000
 
 
 class _Synapse:
@@ -153,7 +151,7 @@ class Executor:
         """Update fail counts for a simulated failure and abort the transition, so that only top-priority actions still
         run.
         """
-        self.abort_priority = _INFINITY
+        self.abort_priority = INF
         self.out.info(f"Pretending action {action.get('id')} failed with rc={failure.rc}")
         start_offset, stop_offset = self.offsets
         fatal = (operation == "start" and start_offset == "INFINITY") or (

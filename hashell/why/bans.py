@@ -199,7 +199,7 @@ def _location(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: Node)
 
 def health_cause(case: SchedulerDecisions, node: Node, entry: Entry) -> Cause:
     shown, remedy = describe_health(case.ws, node)
-    id, _ = case.node_pair(node, worst_health(node) or "#health")
+    id = case.node_pair(node, worst_health(node) or "#health")
     text = f"{node.name} is not healthy: {shown} (node-health-strategy={case.ws.health_strategy})"
     return Cause(kind=entry.kind, id=id, node=node.name, value=entry.value, text=text, remedy=remedy)
 

@@ -209,22 +209,22 @@ class SchedulerDecisions(ABC):
         pair = self._query.options().source(name)
         return "" if pair is None else pair.get("id", "")
 
-    def node_pair(self, node: Node, *names: str) -> tuple[str, bool]:
+    def node_pair(self, node: Node, *names: str) -> str:
         """Find the nvpair that sets a node attribute such as `standby`, so that an explanation can cite it.
 
-        `names` are prefixes of the attribute's name. Return (nvpair id, is transient), or ('', False) if none matches.
+        `names` are prefixes of the attribute's name. Return the id of the nvpair, or "" if none matches.
         Transient attributes are searched first.
         """
-        for transient, tag in ((True, "node_state"), (False, "node")):
+        for tag in ("node_state", "node"):
             for element in self.ws.cib.iter(tag):
                 if (element.get("uname") or "").lower() != node.name.lower():
                     continue
-                owners = element.findall("transient_attributes") if transient else [element]
+                owners = element.findall("transient_attributes") if tag == "node_state" else [element]
                 found = (self._query.attributes(owner, "instance_attributes") for owner in owners)
                 for pair in (source for attributes in found for source in attributes.sources()):
                     if any((pair.get("name") or "").startswith(name) for name in names):
-                        return pair.get("id") or "", transient
-        return "", False
+                        return pair.get("id") or ""
+        return ""
 
 
 def is_ban(entry: Entry) -> bool:

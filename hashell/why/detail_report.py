@@ -242,7 +242,8 @@ def _question(event: FencingEvent) -> str:
 
 
 def _answer(event: FencingEvent, records: Records | None) -> list[str]:
-    return [headline(event) + (f": {event.reason}" if event.reason else ""), *describe_fencing(event, records)]
+    sentences, _ = describe_fencing(event, records)
+    return [headline(event) + (f": {event.reason}" if event.reason else ""), *sentences]
 
 
 def build_element_details(shot: Snapshot, id: str) -> DetailReport:
@@ -349,8 +350,7 @@ def _is_failure_ban(cause: Cause) -> bool:
 
 
 def _remedies(causes: Iterable[Cause]) -> Iterator[str]:
-    for cause in causes:
+    for cause in walk(causes):
         yield from commands_in(cause.first)
         if cause.remedy:
             yield cause.remedy
-        yield from _remedies(cause.because)

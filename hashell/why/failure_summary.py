@@ -130,8 +130,7 @@ def _describe_manual_run(failure: FailureView, board: Board) -> str:
     """Return how to repeat a failed operation by hand, or "" if that could make the resource active twice."""
     name, action = base_name(failure.resource), failure.operation
     steps = f"run `maintenance action {name} {action}` on {failure.node}"
-    is_whole = board.have_quorum and not any(node.state == "UNCLEAN" for node in board.nodes)
-    if action == "start" and is_whole and not board.places(name):
+    if action == "start" and board.is_whole and not board.places(name):
         return f"to repeat it by hand, put it in maintenance, {steps} if its dependencies run there, and stop it again"
     return f"to repeat it by hand, {steps}" if action == "monitor" else ""
 

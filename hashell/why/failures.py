@@ -133,7 +133,7 @@ def _threshold(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
         if failures > count:
             worst, count = leaf, failures
     name = worst.display_id()
-    id, _ = case.node_pair(node, f"fail-count-{name}#", f"fail-count-{worst.id}#")
+    id = case.node_pair(node, f"fail-count-{name}#", f"fail-count-{worst.id}#")
     operation = _failed_operation(case, worst, node) if count >= INF else None
     failure = _read(operation, worst, node)
     if count < INF:
@@ -144,7 +144,7 @@ def _threshold(case: SchedulerDecisions, rsc: Resource, node: Node) -> Cause:
     else:
         what = failure or f"{name} failed to start on {node.name}"
         text = f"{what}; a failed start is not tried there again (start-failure-is-fatal)"
-        id = case.node_pair(node, f"fail-count-{name}#start_", f"fail-count-{worst.id}#start_")[0] or id
+        id = case.node_pair(node, f"fail-count-{name}#start_", f"fail-count-{worst.id}#start_") or id
     remedy, first = Remedy("resource cleanup", name, node.name), _repair(operation, failure, worst)
     return Cause(
         kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first, failed=name, failure=failure

@@ -53,17 +53,10 @@ def headline(event: FencingEvent) -> str:
     return f"{event.target} {what}{when}" + (f" by {event.delegate}" if event.delegate and not event.by_hand else "")
 
 
-def describe_fencing(event: FencingEvent, records: Records | None) -> list[str]:
-    """Return sentences that describe a fencing event.
-
-    `records` provides the cluster's logs and saved scheduler inputs. Without it, the description only says who
-    requested the fencing.
-    """
-    return describe_fencing_and_loss(event, records)[0]
-
-
-def describe_fencing_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
+def describe_fencing(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
     """Explain a fencing event to the user, and return the pair (sentences, may_be_lost).
+
+    `records` provides the cluster's logs and saved scheduler inputs. Without it, only the requester is named.
 
     `may_be_lost` is false if the logs show that the target did not drop out of the cluster unexpectedly. For example,
     it may have been stopped, or may never have joined.

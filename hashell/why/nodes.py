@@ -14,7 +14,7 @@ from hashell.status.dashboard.recent_fencing import find_causes
 from hashell.why.advice import Adviser
 from hashell.why.explanation import Answer, Cause, Explanation, Goal
 from hashell.why.failure_summary import explain_fencing
-from hashell.why.fencing import describe_fencing_and_loss, describe_recent_stall, headline
+from hashell.why.fencing import describe_fencing, describe_recent_stall, headline
 from hashell.why.resources import CauseTracer, explain_blocked_stops, explain_resource
 from hashell.why.unavailable_nodes import node_causes
 
@@ -128,7 +128,7 @@ def _fencing_answer(event: FencingEvent, records: Records | None, *, remote: boo
     command.
     """
     said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
-    story, may_be_lost = describe_fencing_and_loss(event, records)
+    story, may_be_lost = describe_fencing(event, records)
     if may_be_lost and not remote:
         said += f"; `history failover {event.target}` shows which resources were down and for how long"
     causes = tuple(Cause(kind="fencing", text=text) for text in story)

@@ -50,7 +50,7 @@ def explain_chosen_node(case: SchedulerDecisions, rsc: Resource, node: Node, dep
     rival = score_on(rsc, best)
     if own > rival:
         found = [cause for cause in contributions(case, rsc, node) if (cause.value or 0) > 0]
-        against = [cause for cause in contributions(case, rsc, best) if (cause.value or 0) < 0]
+        against = negative_contributions(case, rsc, best)
         text = f"{node.name} has the highest score, {score_text(own)}; {best.name} has {score_text(rival)}"
         return [Cause(kind="score", node=node.name, value=own, text=text, because=tuple(found[:3] + against[:2]))]
     if own < rival:
@@ -146,11 +146,6 @@ def absence_causes(case: SchedulerDecisions, rsc: Resource, node: Node) -> list[
     found = [] if rsc.next_node else [cause for cause in case.stopped_causes(rsc) if not cause.node]
     keys = {(cause.kind, cause.id) for cause in found}
     return found + [cause for cause in not_there_causes(case, rsc, node) if (cause.kind, cause.id) not in keys]
-
-
-def leave_causes(case: SchedulerDecisions, rsc: Resource, old: Node, new: Node) -> list[Cause]:
-    """Return the reasons why the resource moves from node `old` to `new`."""
-    return not_there_causes(case, rsc, old) or explain_chosen_node(case, rsc, new)
 
 
 # Explanations for a resource whose node is determined by a colocation.

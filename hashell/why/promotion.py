@@ -127,7 +127,7 @@ def _scores(case: SchedulerDecisions, rsc: Resource, instance: Resource, node: N
 
     score, given = promotion_score(rsc, node)
     if given:
-        id, _ = case.node_pair(node, f"master-{rsc.history_id or rsc.id}", f"master-{rsc.xml_id()}")
+        id = case.node_pair(node, f"master-{rsc.history_id or rsc.id}", f"master-{rsc.xml_id()}")
         outdated = record_causes(case, id, node) if score < 0 else ()
         add("promotion-score", id, score, f"its agent set a promotion score of {score_text(score)}", outdated)
     for location in (*instance.location_constraints, *rsc.top().location_constraints):

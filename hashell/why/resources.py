@@ -46,7 +46,7 @@ from hashell.why.explanation import (
     walk,
 )
 from hashell.why.failures import explain_last_failure, explain_shared_restart, repeated_failures
-from hashell.why.placement import absence_causes, candidates, explain_chosen_node, leave_causes, not_there_causes
+from hashell.why.placement import absence_causes, candidates, explain_chosen_node, not_there_causes
 from hashell.why.promotion import role_answer
 from hashell.why.stopped_resources import stopped_causes, unmanaged_causes
 
@@ -234,7 +234,7 @@ def _state(case: SchedulerDecisions, rsc: Resource) -> Answer:
         return Answer(
             question="moves",
             text=f"{name} {'will move' if condition else verb} from {current.name} to {target.name}{condition}",
-            causes=tuple(leave_causes(case, rsc, current, target)),
+            causes=tuple(not_there_causes(case, rsc, current) or explain_chosen_node(case, rsc, target)),
             goal=goal._replace(node=current.name),
         )
     return _explain_in_place(case, rsc, current)

@@ -41,7 +41,7 @@ def node_causes(case: SchedulerDecisions, node: Node, *, with_health: bool = Fal
             _describe(node, "standby", "was put in standby by a failure (on-fail=standby)", "resource cleanup")
         )
     elif node.standby:
-        id, _ = case.node_pair(node, "standby")
+        id = case.node_pair(node, "standby")
         found.append(_describe(node, "standby", "is in standby", Remedy("node online", node.name), id))
     if node.maintenance:
         found.append(maintenance(case, node))
@@ -52,7 +52,7 @@ def node_causes(case: SchedulerDecisions, node: Node, *, with_health: bool = Fal
 
 
 def maintenance(case: SchedulerDecisions, node: Node) -> Cause:
-    id, _ = case.node_pair(node, "maintenance")
+    id = case.node_pair(node, "maintenance")
     return _describe(node, "node-maintenance", "is in maintenance", Remedy("node ready", node.name), id)
 
 

@@ -54,7 +54,7 @@ def records(tmp_path: Path) -> Iterator[Records]:
 
 
 def test_description_gives_requester_reason_recovery_and_duration(records: Records) -> None:
-    assert describe_fencing(FENCED, records) == [
+    assert describe_fencing(FENCED, records)[0] == [
         "requested by the cluster, whose DC was n2",
         "the scheduler's reason: peer is no longer part of the cluster",
         "the cluster assigned web to n2",
@@ -82,7 +82,7 @@ def test_details_name_the_newly_promoted_node_and_quote_the_fencing_log(records:
         os.utime(path, (WHEN - 10, WHEN - 10))
     os.utime(folder / "pacemaker.log", (WHEN + 60, WHEN + 60))
     kept = stored_records(folder.parent)
-    assert "disk was then scheduled for promotion on n2" in describe_fencing(FENCED, kept)
+    assert "disk was then scheduled for promotion on n2" in describe_fencing(FENCED, kept)[0]
     _, (_, told) = build_fencing_details(FENCED, kept, Replay(kept).log_lines).sections
     assert "n1 state is now lost" in "".join(told) and "requesting fencing" in "".join(told)
     assert not any("<node_state" in line for line in told)
@@ -96,13 +96,13 @@ def test_without_records_the_fence_history_is_used() -> None:
 
 
 def test_fencing_by_a_user_has_no_scheduler_reason(records: Records) -> None:
-    told = describe_fencing(replace(FENCED, client="stonith_admin.7"), records)
+    told, _ = describe_fencing(replace(FENCED, client="stonith_admin.7"), records)
     assert "a user on" in told[0] and not any("scheduler's reason" in line for line in told)
 
 
 @pytest.mark.parametrize(("result", "when"), [("failed", WHEN), ("pending", 0)])
 def test_incomplete_fencing_reports_no_moved_resources(records: Records, result: str, when: int) -> None:
-    told = describe_fencing(replace(FENCED, state=result, when=when), records)
+    told, _ = describe_fencing(replace(FENCED, state=result, when=when), records)
     assert "web needed this fencing in order to move to n2" in told
     assert not any("assigned" in line or "fencing took" in line for line in told)
 
@@ -122,7 +122,7 @@ def test_times_do_not_come_from_a_later_loss_of_the_same_node(records: Records) 
     log = records.places[0][2][0].parent / "hashell.log"
     log.write_text(loss(45, "26,000", "35,000") + loss(48, "17,000", "18,000"))
     os.utime(log, (WHEN + 300, WHEN + 300))
-    told = describe_fencing(FENCED, stored_records(log.parent.parent))
+    told, _ = describe_fencing(FENCED, stored_records(log.parent.parent))
     assert "resources recovered: web on n2 after 20.0 s" in told
     assert "fencing took 10.0 s" in told
 
@@ -131,7 +131,7 @@ def test_node_details_explain_the_latest_fencing(records: Records) -> None:
     events = (replace(FENCED, when=WHEN - 3600), FENCED, replace(FENCED, action="on", when=WHEN + 60))
     shot = snapshot_of(parse(cib(FENCE)), events, when=WHEN + 90)
     answer = dict(build_node_details(shot, "n1", records=records).sections)["Why was n1 fenced?"]
-    assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *describe_fencing(FENCED, records)]
+    assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *describe_fencing(FENCED, records)[0]]
 
 
 @pytest.mark.parametrize("tab", ["board", "fencing"])
@@ -153,7 +153,7 @@ def test_the_answer_off_is_mentioned_for_its_own_fencing(records: Records, betwe
         "".join(f"2026-12-23 17:45:{at},000 n2 stonithd[3] NOTICE: text | event={id}\n" for at, id in events)
     )
     os.utime(log, (WHEN, WHEN))
-    told = describe_fencing(FENCED, stored_records(log.parent.parent))
+    told, _ = describe_fencing(FENCED, stored_records(log.parent.parent))
     assert any("bmc-1" in line and "9.5 s" in line for line in told) == is_mentioned
     assert any("pdu-1" in line for line in told) == is_mentioned
 
@@ -188,5 +188,5 @@ def test_an_input_from_before_the_node_returned_explains_only_a_fencing_in_progr
     events = (("17", earlier), ("19", "membership.formed ring=1.9 joined=1"))
     log.write_text("".join(f"2026-12-23 17:45:{at},000 n2 crmd[5] NOTICE: text | event={id}\n" for at, id in events))
     os.utime(log, (WHEN, WHEN))
-    told = describe_fencing(replace(FENCED, state="failed"), stored_records(log.parent.parent))
+    told, _ = describe_fencing(replace(FENCED, state="failed"), stored_records(log.parent.parent))
     assert any("web" in line for line in told) == is_used

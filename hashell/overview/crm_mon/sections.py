@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.model.result_codes import describe_exit_code
 from hashell.model.values.scalars import integer
-from hashell.stack.pengine import Entry, compare_entries
+from hashell.stack.pengine import Entry, Role, compare_entries
 from hashell.status.listing.failures import failcount_text, format_ctime, node_histories, nodes_with_state
 from hashell.status.listing.node_list import node_title
 
@@ -99,8 +99,6 @@ def write_tickets(facts: Facts, out: Outline) -> None:
 
 def bans(facts: Facts) -> Iterator[tuple[str, Resource, Node, int, bool]]:
     """Yield each negative location score as (constraint id, resource, node, score, promoted role only)."""
-    from hashell.stack.pengine import Role
-
     for location in reversed(facts.ws.location_constraints):
         if not location.id.startswith(facts.display.ban_prefix):
             continue

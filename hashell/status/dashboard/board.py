@@ -314,6 +314,11 @@ class Board:
         return "?" if self.partial else "-" if self.config_only else self.dc or "NONE"
 
     @property
+    def is_whole(self) -> bool:
+        """Whether the cluster has quorum and no unclean node, so that nothing postpones starts indefinitely."""
+        return self.have_quorum and not any(node.state == "UNCLEAN" for node in self.nodes)
+
+    @property
     def changed_at(self) -> float:
         """The time of the last configuration change in epoch seconds, or 0 if unknown."""
         try:

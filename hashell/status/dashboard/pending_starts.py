@@ -67,13 +67,8 @@ def _plan(board: Board, cib: etree._Element, now: float, forgotten: float) -> di
     recent = bool(busy) or any(abs(now - when) <= GRACE for when in happened)
     if recent or cib.find(_PROBE) is not None:
         planned = _predict_actions(cib, now, busy)
-        plan |= planned if recent and _can_make_progress(board) else {"monitor": planned["monitor"]}
+        plan |= planned if recent and board.is_whole else {"monitor": planned["monitor"]}
     return plan
-
-
-def _can_make_progress(board: Board) -> bool:
-    """Return whether the cluster has quorum and no unclean node, so that nothing postpones starts indefinitely."""
-    return board.have_quorum and not any(node.state == "UNCLEAN" for node in board.nodes)
 
 
 def _find_failing(board: Board) -> set[str]:

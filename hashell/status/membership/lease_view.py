@@ -18,9 +18,7 @@ from hashell.model.query.fencing import has_fencing_method
 from hashell.model.timing.formulas import CMAP_KEYS, TWO_NODE_KEY, RingTiming, is_two_node
 from hashell.model.values.scalars import integer_of
 from hashell.settings import NodeSettings
-from hashell.stack.wire.corosync.ipc_clients import CorosyncError
-from hashell.stack.wire.ipc.client import IpcError
-from hashell.status.membership.queries import RING_QUERY_TIMEOUT, quorum, read_map
+from hashell.status.membership.queries import QUERY_ERRORS, RING_QUERY_TIMEOUT, quorum, read_map
 from hashell.status.membership.suspended_leases import describe_cause, list_suspended_leases
 
 if TYPE_CHECKING:
@@ -29,7 +27,6 @@ if TYPE_CHECKING:
 _KEYS = "runtime.lease."
 _STATE, _REASON, _LENGTH = f"{_KEYS}state", f"{_KEYS}reason", f"{_KEYS}ms"
 _SILENT, _DOUBLES = f"{_KEYS}silent.", f"{_KEYS}doubles."
-_FAILURES = (IpcError, CorosyncError, TimeoutError, OSError)
 
 # The reason that the membership daemon reports when leases are disabled. It does not know which option is responsible.
 _UNWANTED = "an option is against it"
@@ -143,7 +140,7 @@ async def read_lease(settings: NodeSettings) -> LeaseView | None:
     try:
         async with asyncio.timeout(RING_QUERY_TIMEOUT):
             found = await read_map(settings, prefix=_KEYS)
-    except _FAILURES:
+    except QUERY_ERRORS:
         return None
     if not found.get(_STATE):
         return None
@@ -185,7 +182,7 @@ async def expected_lease(source: Source | None) -> LeaseView | None:
             found = await quorum(source.settings)
             lease = replace(lease, spare=found.votes.survives_any_loss(found.members))
             values = await read_map(source.settings, (*CMAP_KEYS, TWO_NODE_KEY))
-    except _FAILURES:
+    except QUERY_ERRORS:
         return lease
     return lease if is_two_node(values) else replace(lease, ring=RingTiming.from_cmap(values))
 

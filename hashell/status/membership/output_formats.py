@@ -26,7 +26,6 @@ def status_text(view: RingView) -> str:
         lines.append(f"token rotation time: {view.rotation * 1000:.1f} ms")
     if view.late:
         lines.append(f"worst scheduling delay on this node in the last hour: {view.late * 1000:.1f} ms")
-    if view.late:
         lines.append(token_text(view))
     if view.stalls and view.stalls.count:
         stalls = view.stalls

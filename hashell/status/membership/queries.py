@@ -44,6 +44,7 @@ from hashell.status.membership.ring_status import (
 
 # Timeout in seconds for queries whose result is optional.
 RING_QUERY_TIMEOUT = 3.0
+QUERY_ERRORS = (IpcError, CorosyncError, TimeoutError, OSError)
 _RELOADING = "config.reload_in_progress"
 _TIE_BREAKER = "quorum.auto_tie_breaker_node"
 _STATES = {1: "member", 2: "dead", 3: "leaving"}
@@ -90,7 +91,7 @@ async def node_list(settings: NodeSettings) -> dict[int, ListedNode]:
 async def read_members(source: Source | None) -> RingView | None:
     """Return the configured and current members, without links and statistics, or None if no daemon answers."""
     if isinstance(source, LiveSource):
-        with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
+        with contextlib.suppress(*QUERY_ERRORS):
             async with asyncio.timeout(RING_QUERY_TIMEOUT):
                 return await _read_members(source.settings)
     return None
@@ -132,7 +133,7 @@ async def wait_for_member(settings: NodeSettings, node: str, timeout: float) -> 
 
     The result is False if no membership daemon answers.
     """
-    with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
+    with contextlib.suppress(*QUERY_ERRORS):
         async with asyncio.timeout(timeout):
             while any(each.node == node for each in (await _read_members(settings)).membership.absent):
                 await asyncio.sleep(0.2)

@@ -260,8 +260,7 @@ def _add_link_statistics(link: LinkView, stats: Maps) -> LinkView:
     if prefix + "connected" not in stats:
         return link
     own = f"stats.hashell.node{link.node}.link{link.number}."
-    permille, usual = stats.get(f"{own}loss_permille"), stats.get(f"{own}trip_usual_us")
-    loss = _number({"v": permille}, "v") / 1000 if permille is not None else _ping_loss(stats, prefix)
+    loss = _number(stats, own + "loss_permille") / 1000 if own + "loss_permille" in stats else _ping_loss(stats, prefix)
     known = _number(stats, prefix + "latency_samples") > 0
     longest = _number(stats, prefix + "latency_max")
     return replace(
@@ -270,7 +269,7 @@ def _add_link_statistics(link: LinkView, stats: Maps) -> LinkView:
         loss=loss,
         latency=_number(stats, prefix + "latency_ave") / 1e6 if known else None,
         latency_max=longest / 1e6 if known and longest != _UNKNOWN else None,
-        latency_usual=_number({"v": usual}, "v") / 1e6 if usual is not None else None,
+        latency_usual=_number(stats, own + "trip_usual_us") / 1e6 if own + "trip_usual_us" in stats else None,
         mtu=_number(stats, prefix + "mtu") or link.mtu,
         downs=_number(stats, prefix + "down_count"),
         failed_ago=_number(stats, own + "failed_ms") / 1000 if own + "failed_ms" in stats else None,

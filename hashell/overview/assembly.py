@@ -2,28 +2,29 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
 from typing import TYPE_CHECKING, Literal
+
+from lxml import etree
 
 from hashell.lightclass import replace
 from hashell.overview.diagnosis import with_diagnoses
 from hashell.status.dashboard.board_builder import with_daemon_state
-from hashell.status.dashboard.config_warnings import Warnings, find_config_warnings
 from hashell.status.dashboard.hung_controller import with_hung_controller
 from hashell.status.dashboard.pending_starts import with_pending_starts
 
 if TYPE_CHECKING:
-    from lxml.etree import _Element
-
     from hashell.status.dashboard.board import Board
     from hashell.status.dashboard.daemon_state import DaemonState
 
 #: Where a CIB comes from. "stale" is the last known state of an unreachable cluster.
 Origin = Literal["live", "file", "stale"]
+Warnings = tuple[tuple[str, str, str], ...]  # object id, message and remedy
 
 
 def assemble_status(
     base: Board,
-    cib: _Element,
+    cib: etree._Element,
     daemons: DaemonState,
     now: float,
     origin: Origin,
@@ -57,3 +58,23 @@ def _mark_config_only(board: Board) -> Board:
     nodes = (node if node.state in configured else replace(node, state="drawn", lost=False) for node in board.nodes)
     resources = (replace(view, inactive=False, lacks_promoted=False) for view in board.resources)
     return replace(board, config_only=True, nodes=tuple(nodes), resources=tuple(resources))
+
+
+def find_config_warnings(cib: etree._Element) -> Warnings:
+    """Return the `configure verify` warnings about mistakes that would not show up as an immediate failure."""
+    if cib.find("configuration/resources//nvpair") is None:
+        return ()
+    from hashell.grammar.checks.addresses import check_required_addresses, check_server_reachability  # slow to import
+    from hashell.grammar.checks.constraints import check_contradictions
+    from hashell.grammar.checks.order_cycles import find_order_cycles
+    from hashell.grammar.editable_cib import Cib
+
+    root = etree.Element("cib")
+    root.extend(deepcopy(each) for each in cib.iterfind("configuration"))  # Cib adds missing sections
+    config = Cib(root)
+    elements = config.objects()
+    found = [
+        check(config, elements)
+        for check in (check_server_reachability, check_required_addresses, check_contradictions, find_order_cycles)
+    ]
+    return tuple((each.owner, each.message, each.hint) for warnings in found for each in warnings)

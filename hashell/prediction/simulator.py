@@ -18,8 +18,11 @@ from hashell.prediction.injections import Injection, Injections
 from hashell.prediction.summary import write_summary
 from hashell.stack.pengine import Schedule, collector_paused, new_working_set, run, unpack_cluster, upgrade
 from hashell.status.listing.display import Display
-from hashell.status.listing.full_status import write_status
+from hashell.status.listing.failures import shown_failures, write_failcounts, write_failed_actions
+from hashell.status.listing.node_attributes import write_attributes
+from hashell.status.listing.node_list import write_nodes
 from hashell.status.listing.outline import Outline
+from hashell.status.listing.resource_list import write_resources
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -96,7 +99,7 @@ class Simulation:
         last = not (request.keep or request.execute or request.injections)
         self._model = self._unpack(self.cib if last and request.silent is None else self._scheduler_input())
         if not request.quiet:
-            self._show_status(self._model, "Current cluster status", pending=True)
+            self._show_current_status(self._model)
         if request.injections:
             self._inject(self._model)
             self._model = self._unpack(self._scheduler_input())
@@ -199,7 +202,7 @@ class Simulation:
         if not self.request.quiet:
             out = Outline()
             out.blank()
-            self._write_status(revised, out, "Revised Cluster Status", False)
+            self._write_status(revised, out, "Revised Cluster Status", pending=False)
             self.write(str(out))
         return complete
 
@@ -226,7 +229,7 @@ class Simulation:
             self.write(f"Using the original execution date of: {now.text()}\n")
         return now
 
-    def _show_status(self, ws: WorkingSet, heading: str, *, pending: bool) -> None:
+    def _show_current_status(self, ws: WorkingSet) -> None:
         out = Outline()
         if ws.in_maintenance:
             out.text("\n              *** Resource management is DISABLED ***")
@@ -238,7 +241,7 @@ class Simulation:
                 f"{ws.blocked_resources} BLOCKED from further action due to failure"
             )
             out.blank()
-        self._write_status(ws, out, heading, pending)
+        self._write_status(ws, out, "Current cluster status", pending=True)
         self.write(str(out))
 
     def _write_status(self, ws: WorkingSet, out: Outline, heading: str, pending: bool) -> None:
@@ -260,3 +263,21 @@ def _score_heading(request: Request) -> str:
     if request.show_scores and request.show_utilization:
         return "Assignment Scores and Utilization Information"
     return "Assignment Scores" if request.show_scores else "Utilization Information"
+
+
+def write_status(ws: WorkingSet, out: Outline, heading: str, display: Display) -> None:
+    """Write the node and resource lists under `heading`, optionally with node attributes and failures."""
+    out.begin(heading)
+    if write_nodes(ws, out, display):
+        out.blank()
+    out.begin("Full List of Resources")
+    write_resources(ws, out, display)
+    out.end()
+    if display.attributes:
+        write_attributes(ws, out, display)
+    if display.failcounts:
+        write_failcounts(ws, out, display)
+        if shown_failures(ws):
+            out.blank()
+            write_failed_actions(ws, out)
+    out.end()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import itertools
 import time
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
@@ -40,8 +41,10 @@ from hashell.stack.pengine import (
     Role,
     Variant,
     WorkingSet,
+    configured_ops,
     new_working_set,
     parse_role,
+    recurring_ops,
     unpack_cluster,
     unpack_ticket,
     upgrade,
@@ -60,7 +63,6 @@ from hashell.status.dashboard.inactive_resources import (
     missing_ticket,
     with_failed_instances,
 )
-from hashell.status.dashboard.missing_monitors import with_unmonitored
 from hashell.status.dashboard.missing_nodes import find_excluded_nodes
 from hashell.status.dashboard.pinned_resources import find_confined_resources, find_unplaced_devices
 from hashell.status.dashboard.recent_fencing import add_reasons, find_relevant_fencing
@@ -73,6 +75,9 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.status.membership.lease_view import LeaseView
     from hashell.status.membership.start_alone import StartAloneView
+
+# The suggested monitor interval, in seconds.
+_SUGGESTED_INTERVAL = 10
 
 
 def _drop_ignored_options(cib: etree._Element) -> None:
@@ -224,7 +229,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element) -> Board:
     if board.unseen:
         resources = tuple(replace(r, unseen=True) if r.inactive and not r.nodes else r for r in board.resources)
         board = replace(board, resources=resources)
-    board = with_failed_instances(with_unmonitored(board, working_set), working_set)
+    board = with_failed_instances(_with_unmonitored(board, working_set), working_set)
     return mark_absences_unknown(board) if read_hidden(cib) is Hidden.STATE else board
 
 
@@ -462,3 +467,28 @@ def _list_move_constraints(cib: etree._Element, now: DateTime) -> Iterator[MoveC
             )
             banned, is_record = ident.startswith("cli-ban-"), is_recorded_ban(cib, constraint)
             yield MoveConstraintView(ident, constraint.get("rsc") or "", node, banned, until, promoted, is_record)
+
+
+def _with_unmonitored(board: Board, ws: WorkingSet) -> Board:
+    """Return the cluster status with a mark on each running resource that has no recurring monitor."""
+    found = {part.id: _suggest_monitor_interval(ws, part) for top in ws.resources for part in top.walk()}
+    views = (replace(v, unmonitored=found.get(v.key, 0)) if v.serves else v for v in board.resources)
+    return replace(board, resources=tuple(views)) if any(found.values()) else board
+
+
+def _suggest_monitor_interval(ws: WorkingSet, rsc: Resource) -> int:
+    """Suggest a monitor interval, in seconds, for a running resource that is unmonitored; otherwise return 0.
+
+    The suggestion avoids the intervals of the resource's existing monitors, such as those for other roles. Fence
+    devices get no suggestion, because they have no running service to monitor.
+    """
+    active = [leaf for leaf in rsc.leaves() if leaf.active_nodes and not leaf.removed and not leaf.fence_device]
+    if not active or any(_is_monitored(ws, leaf) for leaf in active):
+        return 0
+    taken = {interval for name, interval, _ in configured_ops(active[0]) if name == "monitor"}
+    return next(seconds for seconds in itertools.count(_SUGGESTED_INTERVAL) if seconds * 1000 not in taken)
+
+
+def _is_monitored(ws: WorkingSet, leaf: Resource) -> bool:
+    role = shown_role(leaf)
+    return any(op.name == "monitor" and op.is_for(role) for op in recurring_ops(ws, leaf))

@@ -6,10 +6,10 @@ from lxml import etree
 
 from hashell.model.result_codes import describe_exit_code
 from hashell.model.values.dates import from_epoch
+from hashell.prediction.simulator import write_status
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.status.listing.display import Display
-from hashell.status.listing.full_status import write_status
 from hashell.status.listing.outline import Outline
 
 KEY = "1:1:{}:00000000-0000-0000-0000-000000000000"

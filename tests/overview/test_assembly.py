@@ -11,7 +11,6 @@ from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import parse
 from hashell.overview import assembly
 from hashell.overview.live.snapshot_reader import Reader
-from hashell.status.dashboard import config_warnings
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem_detection import problems_of
 from tests.stack.pengine.cibs import cib, ran, state
@@ -40,11 +39,11 @@ def test_server_not_colocated_with_its_address_gives_a_notice() -> None:
 def test_warnings_are_recomputed_only_when_the_configuration_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     looked = []
 
-    def counted(root: etree._Element) -> config_warnings.Warnings:
+    def counted(root: etree._Element) -> assembly.Warnings:
         looked.append(root.get("epoch"))
         return original(root)
 
-    original = config_warnings.find_config_warnings
+    original = assembly.find_config_warnings
     monkeypatch.setattr(assembly, "find_config_warnings", counted)
     reader = Reader()
     for epoch, node in (("1", state(2)), ("1", state(2, online=False)), ("2", state(2))):

@@ -81,7 +81,6 @@ class FetchResult:
     unreadable: tuple[tuple[str, str], ...] = ()
     cut: tuple[str, ...] = ()
     user: str = ""
-    size: int = 0
     offset: float | None = None  # the node's UTC offset in seconds
     secrets: tuple[str, ...] = field(default=(), repr=False)  #: the node's stored secrets, to be redacted in its files
 
@@ -170,7 +169,6 @@ class HistoryFetcher:
                 unreadable=tuple((p, r) for p, r in about["unreadable"]),
                 cut=tuple(about["cut"]),
                 user=about["user"],
-                size=stream.count,
                 offset=about["offset"],
                 secrets=secrets,
             )

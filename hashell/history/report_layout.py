@@ -162,7 +162,6 @@ class Report:
         self.skipped: list[str] = []  #: files with unknown names, outside the reports of known collectors
         self.node_ids: dict[str, str] = {}  #: the names of the full nodes
         self.node_names: set[str] = set()  #: including remote nodes
-        self.cluster_names: set[str] = set()
         self._aliases: dict[str, str] = {}
         for place in self.places:
             self._learn_nodes(place)
@@ -245,7 +244,6 @@ class Report:
             if node.get("type") != "remote":
                 self.node_ids[node.get("id", "")] = node.get("uname", "")
         self.node_names.update(state.get("uname", "") for state in cib.iterfind("status/node_state[@uname]"))
-        self.cluster_names.add(read_property(cib, "cluster-name"))
 
     def _read_inputs(self) -> list[SavedInput]:
         """Return the scheduler inputs in order of time. One that was collected twice is listed once."""

@@ -68,7 +68,8 @@ def ask(
         options,
     )
     answers = gathering_.run(list(hosts))
-    assert all(told[a.node] == (a.size, True) and a.size for a in answers if not a.problem)
+    reports = [told[a.node] for a in answers if not a.problem]
+    assert all(size > 0 and is_done for size, is_done in reports)
     return answers
 
 

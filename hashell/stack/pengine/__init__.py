@@ -40,102 +40,58 @@ if TYPE_CHECKING:
 
     from hashell.model.diagnostics import Diagnostic
     from hashell.model.values.dates import DateTime
-    from hashell.stack.pengine.actions.recurring import recurring_ops
-    from hashell.stack.pengine.assign.promotable import promotion_score
-    from hashell.stack.pengine.constructors.resource_actions import effective_quorum_policy
-    from hashell.stack.pengine.data_model import Action, Colocation, Node, Resource
-    from hashell.stack.pengine.enums import (
-        INF,
-        Act,
-        MultiplyActive,
-        Needs,
-        OnFail,
-        QuorumPolicy,
-        Role,
-        TicketLoss,
-        Variant,
-        parse_role,
-    )
-    from hashell.stack.pengine.graph.dot import build_dot
-    from hashell.stack.pengine.node_ranking import is_node_available, name_key, utilization_value
-    from hashell.stack.pengine.operations.digests import operation_digests
-    from hashell.stack.pengine.operations.op_config import configured_ops, find_op, op_meta, parse_on_fail
-    from hashell.stack.pengine.operations.parameters import parameters
-    from hashell.stack.pengine.replica_lists import find_list, has_holds, is_outdated
-    from hashell.stack.pengine.resource_queries import ACTIVE, current_node, is_active, role_of, single_location
-    from hashell.stack.pengine.transition_summary import ResourceChange, resource_changes
-    from hashell.stack.pengine.unpack import effective_now, unpack_cluster
-    from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
-    from hashell.stack.pengine.unpack.constraints.location import unpack_location
-    from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
-    from hashell.stack.pengine.unpack.history.entry import Entry, compare_entries
-    from hashell.stack.pengine.unpack.history.failcounts import failcount
-    from hashell.stack.pengine.unpack.node_health import health_class, health_score
-    from hashell.stack.pengine.unpack.node_scores import threshold_reached
-    from hashell.stack.pengine.unpack.resources.lookup import find_resource
-    from hashell.stack.pengine.unpack.resources.settings import is_disabled
-    from hashell.stack.pengine.unpack.schema_upgrade import upgrade
-    from hashell.stack.pengine.working_set import WorkingSet
-
-__all__ = [
-    "ACTIVE",
-    "Act",
-    "Action",
-    "Colocation",
-    "Entry",
-    "INF",
-    "MultiplyActive",
-    "Needs",
-    "Node",
-    "OnFail",
-    "QuorumPolicy",
-    "Resource",
-    "ResourceChange",
-    "Role",
-    "Schedule",
-    "TicketLoss",
-    "Variant",
-    "WorkingSet",
-    "build_dot",
-    "collector_paused",
-    "compare_entries",
-    "configured_ops",
-    "current_node",
-    "effective_now",
-    "effective_quorum_policy",
-    "failcount",
-    "find_list",
-    "find_op",
-    "find_resource",
-    "health_class",
-    "health_score",
-    "is_active",
-    "is_disabled",
-    "is_node_available",
-    "is_outdated",
-    "has_holds",
-    "name_key",
-    "new_working_set",
-    "op_meta",
-    "operation_digests",
-    "parameters",
-    "parse_on_fail",
-    "parse_role",
-    "promotion_score",
-    "recurring_ops",
-    "resource_changes",
-    "role_of",
-    "run",
-    "schedule",
-    "single_location",
-    "threshold_reached",
-    "unpack_cluster",
-    "unpack_constraint_section",
-    "unpack_location",
-    "unpack_ticket",
-    "upgrade",
-    "utilization_value",
-]
+    from hashell.stack.pengine.actions.recurring import recurring_ops as recurring_ops
+    from hashell.stack.pengine.assign.promotable import promotion_score as promotion_score
+    from hashell.stack.pengine.constructors.resource_actions import effective_quorum_policy as effective_quorum_policy
+    from hashell.stack.pengine.data_model import Action as Action
+    from hashell.stack.pengine.data_model import Colocation as Colocation
+    from hashell.stack.pengine.data_model import Node as Node
+    from hashell.stack.pengine.data_model import Resource as Resource
+    from hashell.stack.pengine.enums import INF as INF
+    from hashell.stack.pengine.enums import Act as Act
+    from hashell.stack.pengine.enums import MultiplyActive as MultiplyActive
+    from hashell.stack.pengine.enums import Needs as Needs
+    from hashell.stack.pengine.enums import OnFail as OnFail
+    from hashell.stack.pengine.enums import QuorumPolicy as QuorumPolicy
+    from hashell.stack.pengine.enums import Role as Role
+    from hashell.stack.pengine.enums import TicketLoss as TicketLoss
+    from hashell.stack.pengine.enums import Variant as Variant
+    from hashell.stack.pengine.enums import parse_role as parse_role
+    from hashell.stack.pengine.graph.dot import build_dot as build_dot
+    from hashell.stack.pengine.node_ranking import is_node_available as is_node_available
+    from hashell.stack.pengine.node_ranking import name_key as name_key
+    from hashell.stack.pengine.node_ranking import utilization_value as utilization_value
+    from hashell.stack.pengine.operations.digests import operation_digests as operation_digests
+    from hashell.stack.pengine.operations.op_config import configured_ops as configured_ops
+    from hashell.stack.pengine.operations.op_config import find_op as find_op
+    from hashell.stack.pengine.operations.op_config import op_meta as op_meta
+    from hashell.stack.pengine.operations.op_config import parse_on_fail as parse_on_fail
+    from hashell.stack.pengine.operations.parameters import parameters as parameters
+    from hashell.stack.pengine.replica_lists import find_list as find_list
+    from hashell.stack.pengine.replica_lists import has_holds as has_holds
+    from hashell.stack.pengine.replica_lists import is_outdated as is_outdated
+    from hashell.stack.pengine.resource_queries import ACTIVE as ACTIVE
+    from hashell.stack.pengine.resource_queries import current_node as current_node
+    from hashell.stack.pengine.resource_queries import is_active as is_active
+    from hashell.stack.pengine.resource_queries import role_of as role_of
+    from hashell.stack.pengine.resource_queries import single_location as single_location
+    from hashell.stack.pengine.transition_summary import ResourceChange as ResourceChange
+    from hashell.stack.pengine.transition_summary import resource_changes as resource_changes
+    from hashell.stack.pengine.unpack import effective_now as effective_now
+    from hashell.stack.pengine.unpack import unpack_cluster as unpack_cluster
+    from hashell.stack.pengine.unpack.constraints import unpack_constraint_section as unpack_constraint_section
+    from hashell.stack.pengine.unpack.constraints.location import unpack_location as unpack_location
+    from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket as unpack_ticket
+    from hashell.stack.pengine.unpack.history.entry import Entry as Entry
+    from hashell.stack.pengine.unpack.history.entry import compare_entries as compare_entries
+    from hashell.stack.pengine.unpack.history.failcounts import failcount as failcount
+    from hashell.stack.pengine.unpack.node_health import health_class as health_class
+    from hashell.stack.pengine.unpack.node_health import health_score as health_score
+    from hashell.stack.pengine.unpack.node_scores import threshold_reached as threshold_reached
+    from hashell.stack.pengine.unpack.resources.lookup import find_resource as find_resource
+    from hashell.stack.pengine.unpack.resources.settings import is_disabled as is_disabled
+    from hashell.stack.pengine.unpack.schema_upgrade import upgrade as upgrade
+    from hashell.stack.pengine.working_set import WorkingSet as WorkingSet
 
 # The public names by module. Type checkers find them through the imports above.
 _EXPORTS = {

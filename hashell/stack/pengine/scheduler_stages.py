@@ -15,7 +15,8 @@ from hashell.stack.pengine.graph.paf_recovery import skip_paf_demotions
 from hashell.stack.pengine.graph.replica_plans import plan_replica_lists
 from hashell.stack.pengine.order.constraints import apply_orderings
 from hashell.stack.pengine.transition_summary import resource_changes
-from hashell.stack.pengine.unpack import add_internal_constraints, check_definitions
+from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints
+from hashell.stack.pengine.unpack.history.config_changes import check_definitions
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.working_set import WorkingSet

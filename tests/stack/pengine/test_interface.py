@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ast
+import inspect
 import subprocess
 import sys
 
@@ -9,7 +11,9 @@ from hashell.stack import pengine
 
 
 def test_every_exported_name_exists() -> None:
-    assert [name for name in pengine.__all__ if not hasattr(pengine, name)] == []
+    imports = (node for node in ast.walk(ast.parse(inspect.getsource(pengine))) if isinstance(node, ast.alias))
+    exported = [each.name for each in imports if each.asname == each.name]
+    assert exported and [name for name in exported if not hasattr(pengine, name)] == []
 
 
 def test_importing_a_name_loads_only_its_module() -> None:

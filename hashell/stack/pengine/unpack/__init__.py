@@ -16,10 +16,8 @@ from hashell.stack.pengine.enums import QuorumPolicy, Variant
 from hashell.stack.pengine.unpack.cib_sections import find_unique_element, iter_children_with_id
 from hashell.stack.pengine.unpack.cluster_options import unpack_options
 from hashell.stack.pengine.unpack.constraints import unpack_constraint_section
-from hashell.stack.pengine.unpack.constraints.implicit import add_internal_constraints
-from hashell.stack.pengine.unpack.history.config_changes import check_definitions
 from hashell.stack.pengine.unpack.node_health import apply_health
-from hashell.stack.pengine.unpack.node_scores import apply_criteria
+from hashell.stack.pengine.unpack.node_scores import apply_criteria as apply_criteria
 from hashell.stack.pengine.unpack.nodes import unpack_nodes
 from hashell.stack.pengine.unpack.resources.remote_connections import create_implicit_nodes
 from hashell.stack.pengine.unpack.resources.settings import is_disabled, unpack_resources, unpack_tags
@@ -28,17 +26,9 @@ from hashell.stack.pengine.unpack.status import unpack_status
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-    from hashell.stack.pengine.data_model import Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
-__all__ = [
-    "add_internal_constraints",
-    "apply_criteria",
-    "check_definitions",
-    "effective_now",
-    "unpack_cluster",
-    "unpack_constraints",
-]
+
 _MAX_INDEX = 9
 
 
@@ -99,19 +89,11 @@ def check_fencing_levels(ws: WorkingSet) -> None:
 
 def count_resources(ws: WorkingSet) -> None:
     """Count the total, disabled and blocked instances, for the status (docs/protocols/scheduler-model.md 0)."""
-    for rsc in ws.resources:
-        _count(ws, rsc)
-
-
-def _count(ws: WorkingSet, rsc: Resource) -> None:
-    if rsc.variant == Variant.PRIMITIVE:
+    for rsc in (each for top in ws.resources for each in top.walk() if each.variant == Variant.PRIMITIVE):
         if rsc.removed and not rsc.active_nodes:
-            return
+            continue
         ws.ninstances += 1
         if is_disabled(rsc):
             ws.disabled_resources += 1
         if rsc.blocked:
             ws.blocked_resources += 1
-        return
-    for child in rsc.children:
-        _count(ws, child)

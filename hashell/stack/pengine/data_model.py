@@ -28,7 +28,6 @@ class Node:
         self.variant = variant
         self.score = score  # initial score of this node's ScoredNode entries
         self.probe_mode = ProbeMode.ALWAYS  # initial probe mode of this node's ScoredNode entries
-        self.count = 0  #: instances assigned here while clones are distributed (entry in WorkingSet.nodes)
         self.online = False
         self.unclean = False
         self.shutdown = False
@@ -64,6 +63,10 @@ class Node:
     def is_guest(self) -> bool:
         """Return whether this is a guest or bundle node, which runs inside a VM or container resource."""
         return self.remote is not None and self.variant == NodeVariant.REMOTE and self.remote.launcher is not None
+
+    def guest_launcher(self) -> Resource | None:
+        """Return the VM or container resource of a guest or bundle node, or None for any other node."""
+        return self.remote.launcher if self.remote is not None and self.variant == NodeVariant.REMOTE else None
 
     def is_remote(self) -> bool:
         """Return whether this is a Pacemaker Remote node other than a guest or bundle node."""
@@ -428,7 +431,6 @@ class Action:
     __slots__ = (
         "id", "key", "task", "node", "rsc", "flags", "meta", "extra", "needs", "reason", "priority", "before",
         "after", "after_flags", "runnable_before", "required_runnable_before", "cancel_task", "op_xml", "interval_ms",
-        "scratch",
     )  # fmt: skip
 
     def __init__(self, id: int, key: str, task: str, rsc: Resource | None, node: Node | None) -> None:
@@ -451,7 +453,6 @@ class Action:
         self.cancel_task: str | None = None  #: task of the cancelled recurring operation
         self.op_xml: _Element | None = None
         self.interval_ms = 0
-        self.scratch: dict[str, Any] = {}
 
     @property
     def optional(self) -> bool:

@@ -129,3 +129,14 @@ def config_note(
 ) -> None:
     """Record an informational note about the configuration."""
     ws.messages.append(ConfigNote(kind=kind, place=place_of(element), id=id, name=name, value=value))
+
+
+def constraint_error(ws: WorkingSet, element: _Element, problem: str) -> None:
+    """Record that a constraint or one of its resource sets is invalid, and is ignored."""
+    config_error(ws, "constraint", element, id=element.get("id") or "", value=problem)
+
+
+def constraint_fallback(ws: WorkingSet, element: _Element, problem: str, used: str, *, is_error: bool) -> None:
+    """Record that the scheduler applies a constraint with the setting `used` in place of an invalid one."""
+    report = config_error if is_error else config_warning
+    report(ws, "constraint-fallback", element, id=element.get("id") or "", name=used, value=problem)

@@ -50,7 +50,6 @@ class OnFail:
 
 
 class Variant:
-    UNKNOWN = -1
     PRIMITIVE = 0
     GROUP = 1
     CLONE = 2

@@ -36,15 +36,14 @@ def is_node_available(node: Node, guest: bool = False) -> bool:
     """
     if not node.online or node.shutdown or node.unclean or node.standby or node.maintenance:
         return False
-    if guest and node.is_guest():
-        assert node.remote is not None and node.remote.launcher is not None
-        return node.remote.launcher.assigned_node is not None
+    if guest and (launcher := node.guest_launcher()) is not None:
+        return launcher.assigned_node is not None
     return True
 
 
-def is_usable(entry: ScoredNode | None, guest: bool = False) -> bool:
+def is_usable(entry: ScoredNode | None) -> bool:
     """Return whether a candidate node can run resources and has a non-negative score."""
-    return entry is not None and entry.score >= 0 and is_node_available(entry.node, guest)
+    return entry is not None and entry.score >= 0 and is_node_available(entry.node)
 
 
 def any_usable(table: dict[str, ScoredNode]) -> bool:
@@ -99,8 +98,8 @@ def compare_capacity(one: Node, two: Node) -> int:
     return result
 
 
-def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node | None) -> int:
-    """Compare two nodes for resource placement. The result is negative if the first is preferred.
+def _compare_balanced(one: ScoredNode, two: ScoredNode, active: Node | None) -> int:
+    """Compare two nodes by the balanced placement strategy. The result is negative if the first is preferred.
 
     See docs/protocols/scheduler-actions.md 6.3.
     """
@@ -108,14 +107,11 @@ def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node
     b = two.score if is_node_available(two.node) else -INF
     if a != b:
         return -1 if a > b else 1
-    strategy = ws.placement_strategy
-    if strategy != "minimal":
-        if strategy == "balanced":
-            capacity = compare_capacity(one.node, two.node)
-            if capacity:
-                return capacity
-        if one.node.num_resources != two.node.num_resources:
-            return -1 if one.node.num_resources < two.node.num_resources else 1
+    capacity = compare_capacity(one.node, two.node)
+    if capacity:
+        return capacity
+    if one.node.num_resources != two.node.num_resources:
+        return -1 if one.node.num_resources < two.node.num_resources else 1
     if active is not None and one.node is not two.node:
         if active is one.node:
             return -1
@@ -144,11 +140,7 @@ def sort_entries(ws: WorkingSet, entries: Iterable[ScoredNode], active: Node | N
     The balanced strategy cannot use a sort key because its comparison is not transitive.
     """
     if ws.placement_strategy == "balanced":
-
-        def compare(one: ScoredNode, two: ScoredNode) -> int:
-            return compare_nodes(ws, one, two, active)
-
-        return merge_sort(list(entries), compare)
+        return merge_sort(list(entries), lambda one, two: _compare_balanced(one, two, active))
     minimal = ws.placement_strategy == "minimal"
 
     def key(entry: ScoredNode) -> tuple[int, int, bool, bytes]:

@@ -164,9 +164,7 @@ def node_attribute(node: Node, name: str, target: str | None, assigned: bool = F
     node that hosts the guest. `assigned` selects the scheduled host instead of the current one. See
     docs/protocols/scheduler-model.md 7.6.
     """
-    if target is None or target.lower() != "host" or not node.is_guest():
+    if target is None or target.lower() != "host" or (launcher := node.guest_launcher()) is None:
         return node.attrs.get(name)
-    assert node.remote is not None and node.remote.launcher is not None
-    launcher = node.remote.launcher
     host = launcher.next_node if assigned else next(iter(launcher.active_nodes), None)
     return host.attrs.get(name) if host is not None else None

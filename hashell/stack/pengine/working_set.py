@@ -18,18 +18,6 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.decision_log import Ledger
 
 
-class IdRef:
-    """A CIB tag or resource template, with the ordered, unique ids of the objects that it stands for."""
-
-    def __init__(self, id: str) -> None:
-        self.id = id
-        self.refs: list[str] = []
-
-    def add(self, ref: str) -> None:
-        if ref not in self.refs:
-            self.refs.append(ref)
-
-
 #: An action of the transition graph and the actions that it waits for.
 Step = tuple[Action, list[Action]]
 
@@ -47,8 +35,8 @@ class WorkingSet:
         self._init_options()
         self.nodes: list[Node] = []  #: sorted by name (docs/protocols/scheduler-model.md 7.1)
         self.resources: list[Resource] = []  #: top level
-        self.templates: dict[str, IdRef | None] = {}
-        self.tags: dict[str, IdRef] = {}
+        self.templates: dict[str, list[str] | None] = {}  #: the ids of their users, or None if there are none
+        self.tags: dict[str, list[str]] = {}  #: the ids of their members
         self.tickets: dict[str, Ticket] = {}
         self.location_constraints: list[Location] = []  #: in creation order
         self.colocation_constraints: list[Colocation] = []  #: in creation order

@@ -52,10 +52,6 @@ class _InstanceActivity:
         self.active = self.starting = self.stopping = self.restarting = False
 
     def collect(self, rsc: Resource) -> None:
-        if rsc.children:
-            for child in rsc.children:
-                self.collect(child)
-            return
         starting = stopping = False
         self.active = self.active or bool(rsc.active_nodes)
         for action in reversed(rsc.actions):
@@ -73,7 +69,8 @@ def _create_instance_actions(ws: WorkingSet, rsc: Resource, notify: bool) -> Non
     state = _InstanceActivity()
     for instance in instances_of(rsc):
         create_resource_actions(ws, instance)
-        state.collect(instance)
+        for leaf in instance.leaves():
+            state.collect(leaf)
     start = pseudo_op(ws, rsc, "start", not state.starting, True)
     started = pseudo_op(ws, rsc, "running", not state.starting, False)
     started.priority = INF

@@ -212,10 +212,8 @@ def _add_keys(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
 def _host_names(ws: WorkingSet) -> list[str]:
     names = []
     for node in ws.nodes:
-        host = node
-        if node.is_guest() and node.remote is not None and node.remote.launcher is not None:
-            active = node.remote.launcher.active_nodes
-            host = active[0] if active else node
+        launcher = node.guest_launcher()
+        host = launcher.active_nodes[0] if launcher is not None and launcher.active_nodes else node
         names.append(host.name)
     return names
 

@@ -176,8 +176,7 @@ def _is_expected_node(rsc: Resource, node: Node | None) -> bool:
         and rsc.restarting
         and rsc.next_role > Role.STOPPED
         and node is not None
-        and rsc.assigned_node is not None
-        and node is rsc.assigned_node.node
+        and node is rsc.next_node
     )
 
 

@@ -204,15 +204,11 @@ def _bundle_probe(ws: WorkingSet, bundle: Resource, node: Node) -> bool:
             if bundle.bundle.nreplicas_per_host == 1:
                 for other in bundle.bundle.replicas:
                     if other is not replica:
-                        _probe_before_start(ws, replica.container, other.container)
+                        flags = Rel.ORDERED | Rel.IF_ON_SAME_NODE
+                        new_ordering(ws, (replica.container, "monitor"), (other.container, "start"), flags)
         if replica.remote is not None and create_probe(ws, replica.remote, node):
             probe = newest_action(replica.remote, key=op_key(replica.remote, "monitor"), node=node)
             if probe is not None:
                 any_created = True
                 new_ordering(ws, (replica.container, "start"), probe, Rel.NESTED_REMOTE_PROBE)
     return any_created
-
-
-def _probe_before_start(ws: WorkingSet, container: Resource, other: Resource) -> None:
-    flags = Rel.ORDERED | Rel.IF_ON_SAME_NODE
-    new_ordering(ws, (container, "monitor"), (other, "start"), flags)

@@ -248,14 +248,9 @@ def _bundle_primary(
 
 def host_of(node: Node) -> Node | None:
     """Return the assigned host of a bundle node's container. Any other node is returned unchanged."""
-    if (
-        node.remote is not None
-        and node.is_guest()
-        and node.remote.launcher is not None
-        and node.remote.launcher.replica_container
-    ):
-        host = node.remote.launcher.assigned_node
-        return host.node if host is not None else None
+    launcher = node.guest_launcher()
+    if launcher is not None and launcher.replica_container:
+        return launcher.next_node
     return node
 
 

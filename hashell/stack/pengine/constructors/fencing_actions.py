@@ -27,12 +27,10 @@ def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) 
     recursive check has already visited. A guest node that turns out to be its own host cannot be fenced. See
     docs/protocols/scheduler-model.md 10.6.
     """
-    if node is not None and node.is_guest():
+    if node is not None and (launcher := node.guest_launcher()) is not None:
         if node in within:
             return False
-        assert node.remote is not None and node.remote.launcher is not None
-        hosts = node.remote.launcher.active_nodes
-        return all(host.online or can_fence(ws, host, (*within, node)) for host in hosts)
+        return all(host.online or can_fence(ws, host, (*within, node)) for host in launcher.active_nodes)
     if not ws.fencing_enabled or not ws.have_fencing:
         return False
     if ws.quorate or ws.no_quorum_policy == QuorumPolicy.IGNORE:
@@ -48,9 +46,7 @@ def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) 
 def fence_node(ws: WorkingSet, node: Node, reason: str, priority_delay: bool = False) -> None:
     """Mark a node for fencing. A guest node is fenced by restarting its container or virtual machine."""
     connection = node.remote
-    if node.is_guest():
-        assert connection is not None and connection.launcher is not None
-        launcher = connection.launcher
+    if (launcher := node.guest_launcher()) is not None:
         if not launcher.failed and launcher.managed:
             config_warning(ws, "fencing", id=node.id, name=node.name, value=reason)
             node.remote_reset = True

@@ -98,9 +98,7 @@ def _add_bundle(ws: WorkingSet, steps: list[Step], bundle: Resource) -> None:
 def _fix_address(ws: WorkingSet, replica: Replica) -> None:
     """Replace "#uname" in a bundle connection's address with the node that its container was assigned to."""
     remote = replica.remote
-    if remote is None:
-        return
-    if not uses_container_host_address(ws, remote):
+    if remote is None or not uses_container_host_address(ws, remote):
         return
     address = bundle_address(remote)
     if address is None:

@@ -186,13 +186,12 @@ def _add_guest_meta(action: Action, rsc: Resource, attributes: dict[str, str]) -
 
     With `container-attribute-target=host`, agents store their node attributes on that cluster node.
     """
-    node = action.node
-    if node is None or not node.is_guest() or node.remote is None or node.remote.launcher is None:
+    launcher = action.node.guest_launcher() if action.node is not None else None
+    if launcher is None:
         return
     task = action.task
     if task == "notify":
         task = action.meta.get("notify_operation", task)
-    launcher = node.remote.launcher
     host: Node | None = None
     if task in _CURRENT_HOST_TASKS:
         host = current_node(launcher)
@@ -226,8 +225,6 @@ def _add_downed(ws: WorkingSet, action: Action, element: _Element) -> None:
         )
         if not migrating:
             ids.append(action.rsc.id)
-    else:
-        return
     if ids:
         downed = etree.SubElement(element, "downed")
         for id_ in ids:

@@ -95,9 +95,7 @@ def _disable_invalid_inputs(action: Action) -> None:
             not relation.flags & Rel.GUEST_ALLOWED
             and first.rsc is not None
             and first.node is not None
-            and first.node.is_guest()
-            and first.node.remote is not None
-            and first.node.remote.launcher is action.rsc
+            and first.node.guest_launcher() is action.rsc
             and action.rsc is not None
         ):
             relation.flags = 0

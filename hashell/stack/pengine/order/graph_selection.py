@@ -98,10 +98,7 @@ def _listed_on_same_node_or_target(action: Action, relation: Relation) -> bool:
     where = action.node
     if action.rsc is not None and action.task == "migrate_to":
         where = action.rsc.next_node
-        void = where is None or first.node is not where
-    else:
-        void = first.node is None or where is None or first.node is not where
-    if void or first.flags & Act.OPTIONAL:
+    if where is None or first.node is not where or first.flags & Act.OPTIONAL:
         relation.flags = 0
         return False
     return True

@@ -47,7 +47,7 @@ def test_template_supplies_agent_and_operations_unless_overridden() -> None:
     assert find_op(rsc, "monitor", 33000) is not None
     assert find_op(rsc, "monitor", 10000) is None
     assert find_op(rsc, "monitor", 20000) is not None
-    assert ws.templates["t"] is not None and ws.templates["t"].refs == ["a"]
+    assert ws.templates["t"] == ["a"]
 
 
 @pytest.mark.parametrize("bad", ['template="none"', 'template="a"'])

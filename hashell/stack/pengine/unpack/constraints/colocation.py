@@ -11,14 +11,13 @@ from hashell.lightclass import dataclass
 from hashell.model.values.scalars import boolean
 from hashell.model.values.scores import score
 from hashell.stack.pengine.constructors.colocations import new_colocation
-from hashell.stack.pengine.diagnostics import config_error
+from hashell.stack.pengine.diagnostics import constraint_error
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
     expand_tags,
-    find_constraint_resource,
     find_sides,
-    report_unknown_resource,
+    require_resource,
     resource_sets,
     tag_members,
 )
@@ -48,13 +47,7 @@ def unpack_colocation(ws: WorkingSet, element: _Element) -> None:
     """Parse an `rsc_colocation` element, with or without resource sets."""
     names = element.get("rsc"), element.get("with-rsc")
     if element.find("resource_set") is None and all(tag_members(ws, name) is not None for name in names):
-        config_error(
-            ws,
-            "constraint",
-            element,
-            id=element.get("id") or "",
-            value="rsc and with-rsc cannot both be tags or templates",
-        )
+        constraint_error(ws, element, "rsc and with-rsc cannot both be tags or templates")
         return
     expanded = expand_tags(ws, element, _SIDES)
     if expanded is None:
@@ -129,9 +122,8 @@ def _colocate_within_set(ws: WorkingSet, element: _Element, resource_set: _Eleme
     names = [ref.get("id") for ref in resource_set.iterchildren("resource_ref")]
     previous: Resource | None = None
     for name in names:
-        rsc = find_constraint_resource(ws, name)
+        rsc = require_resource(ws, element, name)
         if rsc is None:
-            report_unknown_resource(ws, element, name)
             return
         if value < 0:
             _anti_colocate_with_earlier(ws, terms, rsc, names)
@@ -152,9 +144,8 @@ def _anti_colocate_with_earlier(
     for name in names:
         if name == rsc.id:
             return
-        other = find_constraint_resource(ws, name)
+        other = require_resource(ws, terms.element, name)
         if other is None:
-            report_unknown_resource(ws, terms.element, name)
             return
         _add(ws, terms, rsc, other, rsc)
 
@@ -178,11 +169,5 @@ def _select_set_members(
     names = [ref.get("id") for ref in resource_set.iterchildren("resource_ref")]
     if sequential:
         names = names[end:][:1]
-    found = []
-    for name in names:
-        rsc = find_constraint_resource(ws, name)
-        if rsc is None:
-            report_unknown_resource(ws, element, name)
-            continue
-        found.append(rsc)
-    return found
+    found = [require_resource(ws, element, name) for name in names]
+    return [rsc for rsc in found if rsc is not None]

@@ -8,7 +8,7 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.rules import Context, evaluate, substitute
 from hashell.model.values.scores import parse_score, score
 from hashell.stack.pengine.data_model import Location, Resource, ScoredNode
-from hashell.stack.pengine.diagnostics import config_error
+from hashell.stack.pengine.diagnostics import config_error, constraint_error
 from hashell.stack.pengine.enums import ProbeMode, Role
 from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.resource_queries import node_attribute
@@ -17,8 +17,7 @@ from hashell.stack.pengine.unpack.constraints.references import (
     constraint_role,
     expand_set_tags,
     expand_sides,
-    find_constraint_resource,
-    report_unknown_resource,
+    require_resource,
     resource_sets,
 )
 from hashell.stack.pengine.unpack.resources.lookup import dereference
@@ -42,19 +41,14 @@ def unpack_location(ws: WorkingSet, element: _Element) -> None:
     if expanded.find("resource_set") is not None:
         for resource_set in sets:
             for ref in resource_set.iterchildren("resource_ref"):
-                rsc = find_constraint_resource(ws, ref.get("id"))
+                rsc = require_resource(ws, element, ref.get("id"))
                 if rsc is None:
-                    report_unknown_resource(ws, element, ref.get("id"))
                     return
                 _unpack(ws, element, rsc, resource_set.get("role"), resource_set.get("score"))
         return
     id = expanded.get("rsc")
-    if id is not None:
-        rsc_or_none = find_constraint_resource(ws, id)
-        if rsc_or_none is None:
-            report_unknown_resource(ws, element, id)
-        else:
-            _unpack(ws, element, rsc_or_none, None, None)
+    if id is not None and (rsc := require_resource(ws, element, id)) is not None:
+        _unpack(ws, element, rsc, None, None)
     pattern = expanded.get("rsc-pattern")
     if pattern is not None:
         _unpack_pattern(ws, element, pattern)
@@ -65,7 +59,7 @@ def _unpack_pattern(ws: WorkingSet, element: _Element, pattern: str) -> None:
     try:
         regex = regular_expressions.compile_posix(pattern[1:] if inverted else pattern)
     except regular_expressions.PatternError as error:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value=f"'{pattern}': {error}")
+        constraint_error(ws, element, f"'{pattern}': {error}")
         return
     for rsc in ws.resources:
         match = regex.search(rsc.id)
@@ -114,7 +108,7 @@ def _unpack_rule(
     if role is None or (rule.get("boolean-op") or "and").lower() not in ("and", "or"):
         return
     if attribute is None and text is None:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value="the location rule has no score")
+        constraint_error(ws, element, "the location rule has no score")
         return
     fixed = score(text, 0, ws.health_scores) if attribute is None else 0
     if attribute is not None:

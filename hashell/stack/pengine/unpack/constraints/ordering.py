@@ -11,7 +11,7 @@ from hashell.model.values.scalars import boolean, is_true, min_integer
 from hashell.model.values.scores import score
 from hashell.stack.pengine.constructors.cluster_actions import pseudo_singleton
 from hashell.stack.pengine.constructors.orderings import Operation, new_ordering, order_tasks
-from hashell.stack.pengine.diagnostics import config_error, config_warning
+from hashell.stack.pengine.diagnostics import constraint_fallback
 from hashell.stack.pengine.enums import OrderKind, Rel, Variant
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
@@ -76,14 +76,7 @@ def _kind(ws: WorkingSet, element: _Element) -> str:
         return OrderKind.OPTIONAL if value is not None and score(value) == 0 else OrderKind.MANDATORY
     if text in _KINDS:
         return text
-    config_error(
-        ws,
-        "constraint-fallback",
-        element,
-        id=element.get("id") or "",
-        name="Mandatory",
-        value=f"the ordering kind '{text}' is unknown",
-    )
+    constraint_fallback(ws, element, f"the ordering kind '{text}' is unknown", "Mandatory", is_error=True)
     return OrderKind.MANDATORY
 
 
@@ -94,14 +87,7 @@ def _symmetry(ws: WorkingSet, element: _Element, kind: str, parent_text: str | N
     if symmetric is None:
         return ASYMMETRIC if kind == OrderKind.SERIALIZE else SYMMETRIC
     if symmetric and kind == OrderKind.SERIALIZE:
-        config_warning(
-            ws,
-            "constraint-fallback",
-            element,
-            id=element.get("id") or "",
-            name="symmetrical=false",
-            value="Serialize cannot be symmetrical",
-        )
+        constraint_fallback(ws, element, "Serialize cannot be symmetrical", "symmetrical=false", is_error=False)
         return ASYMMETRIC
     return SYMMETRIC if symmetric else ASYMMETRIC
 
@@ -139,14 +125,7 @@ def _unpack_simple(ws: WorkingSet, element: _Element, kind: str, symmetry: str) 
         return
     first_inverse, then_inverse = _INVERSE.get(first_task.lower()), _INVERSE.get(then_task.lower())
     if first_inverse is None or then_inverse is None:
-        config_warning(
-            ws,
-            "constraint-fallback",
-            element,
-            id=element.get("id") or "",
-            name="symmetrical=false",
-            value="its actions have no inverse",
-        )
+        constraint_fallback(ws, element, "its actions have no inverse", "symmetrical=false", is_error=False)
         return
     order_tasks(ws, then, then_inverse, first, first_inverse, _flags(kind, first_inverse, INVERTED))
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.lightclass import dataclass
-from hashell.stack.pengine.diagnostics import config_error
+from hashell.stack.pengine.diagnostics import constraint_error
 from hashell.stack.pengine.enums import Role, parse_role
 from hashell.stack.pengine.unpack.resources.lookup import dereference, find_resource
 
@@ -45,19 +45,21 @@ def find_constraint_resource(ws: WorkingSet, id: str | None) -> Resource | None:
     return rsc
 
 
+def require_resource(ws: WorkingSet, element: _Element, id: str | None) -> Resource | None:
+    """Return the resource that a constraint or set refers to. Report an error and return None if it does not exist."""
+    rsc = find_constraint_resource(ws, id)
+    if rsc is None:
+        constraint_error(ws, element, f"there is no resource '{id}'")
+    return rsc
+
+
 def tag_members(ws: WorkingSet, id: str | None) -> list[str] | None:
     """Return the member ids of the tag or template with this id, or None if it is a resource or unknown."""
     if not id or find_constraint_resource(ws, id) is not None:
         return None
     if id in ws.templates:
-        template = ws.templates[id]
-        return template.refs if template is not None else None
-    tag = ws.tags.get(id)
-    return tag.refs if tag is not None else None
-
-
-def is_known(ws: WorkingSet, id: str | None) -> bool:
-    return find_constraint_resource(ws, id) is not None or tag_members(ws, id) is not None
+        return ws.templates[id]
+    return ws.tags.get(id)
 
 
 def constraint_role(ws: WorkingSet, element: _Element, text: str | None) -> int | None:
@@ -70,7 +72,7 @@ def constraint_role(ws: WorkingSet, element: _Element, text: str | None) -> int 
         return Role.UNKNOWN
     role = parse_role(text)
     if role == Role.UNKNOWN:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value=f"'{text}' is not a valid role")
+        constraint_error(ws, element, f"'{text}' is not a valid role")
         return None
     return role
 
@@ -83,11 +85,7 @@ def resource_sets(ws: WorkingSet, element: _Element) -> list[_Element]:
 
 def find_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, Side]) -> tuple[Resource, Resource] | None:
     """Return the two resources of a simple constraint. Report an error and return None if either does not exist."""
-    names = [element.get(side.attribute) for side in sides]
-    one, two = (find_constraint_resource(ws, name) for name in names)
-    for rsc, name in zip((one, two), names):
-        if rsc is None:
-            report_unknown_resource(ws, element, name)
+    one, two = (require_resource(ws, element, element.get(side.attribute)) for side in sides)
     return (one, two) if one is not None and two is not None else None
 
 
@@ -95,16 +93,11 @@ def resources_in_set(ws: WorkingSet, resource_set: _Element) -> list[Resource] |
     """Return a set's resources. Report an error and return None if any does not exist."""
     members = []
     for ref in resource_set.iterchildren("resource_ref"):
-        rsc = find_constraint_resource(ws, ref.get("id"))
+        rsc = require_resource(ws, resource_set, ref.get("id"))
         if rsc is None:
-            report_unknown_resource(ws, resource_set, ref.get("id"))
             return None
         members.append(rsc)
     return members
-
-
-def report_unknown_resource(ws: WorkingSet, element: _Element, id: str | None) -> None:
-    config_error(ws, "constraint", element, id=element.get("id") or "", value=f"there is no resource '{id}'")
 
 
 def expand_tags(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> _Element | None:
@@ -133,8 +126,7 @@ def expand_set_tags(ws: WorkingSet, element: _Element) -> _Element:
             id = ref.get("id")
             members = tag_members(ws, id)
             if members is None:
-                if find_constraint_resource(ws, id) is None:
-                    report_unknown_resource(ws, element, id)
+                if require_resource(ws, element, id) is None:
                     return element
                 continue
             added = [etree.Element("resource_ref", id=member) for member in members if member not in (id, *within)]
@@ -154,10 +146,9 @@ def expand_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> 
     members: list[list[str] | None] = []
     for side in sides:
         id = element.get(side.attribute)
-        if id is not None and not is_known(ws, id):
-            report_unknown_resource(ws, element, id)
-            return None
         members.append(tag_members(ws, id))
+        if id is not None and members[-1] is None and require_resource(ws, element, id) is None:
+            return None
     if all(each is None for each in members):
         return element
     copy = deepcopy(element)

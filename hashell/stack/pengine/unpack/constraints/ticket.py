@@ -10,14 +10,13 @@ from typing import TYPE_CHECKING
 from hashell.stack.pengine.constructors.fencing_actions import fence_node
 from hashell.stack.pengine.data_model import Resource, Ticket, TicketConstraint
 from hashell.stack.pengine.decision_log import Kind
-from hashell.stack.pengine.diagnostics import config_error
+from hashell.stack.pengine.diagnostics import constraint_error, constraint_fallback
 from hashell.stack.pengine.enums import INF, Role, TicketLoss
 from hashell.stack.pengine.unpack.constraints.references import (
     Side,
     constraint_role,
     expand_tags,
-    find_constraint_resource,
-    report_unknown_resource,
+    require_resource,
     resource_sets,
 )
 from hashell.stack.pengine.unpack.location_scores import resource_location
@@ -34,9 +33,7 @@ def unpack_ticket(ws: WorkingSet, element: _Element) -> None:
     """Parse an `rsc_ticket` element, and enforce it immediately if the ticket is not granted or is in standby."""
     id = element.get("ticket")
     if not id:
-        config_error(
-            ws, "constraint", element, id=element.get("id") or "", value="the rsc_ticket element names no ticket"
-        )
+        constraint_error(ws, element, "the rsc_ticket element names no ticket")
         return
     ticket = ws.tickets.setdefault(id, Ticket(id))
     expanded = expand_tags(ws, element, _SIDES)
@@ -45,15 +42,13 @@ def unpack_ticket(ws: WorkingSet, element: _Element) -> None:
     if expanded.find("resource_set") is not None:
         for resource_set in resource_sets(ws, expanded):
             for ref in resource_set.iterchildren("resource_ref"):
-                rsc = find_constraint_resource(ws, ref.get("id"))
+                rsc = require_resource(ws, element, ref.get("id"))
                 if rsc is None:
-                    report_unknown_resource(ws, element, ref.get("id"))
                     return
                 _add_ticket_constraint(ws, element, resource_set.get("id") or "", ticket, rsc, resource_set.get("role"))
         return
-    found = find_constraint_resource(ws, expanded.get("rsc"))
+    found = require_resource(ws, element, expanded.get("rsc"))
     if found is None:
-        report_unknown_resource(ws, element, expanded.get("rsc"))
         return
     _add_ticket_constraint(ws, element, element.get("id") or "", ticket, found, expanded.get("rsc-role"))
 
@@ -75,13 +70,8 @@ def _add_ticket_constraint(
 def _policy(ws: WorkingSet, element: _Element, role: int) -> str:
     text = (element.get("loss-policy") or "").lower()
     if text == TicketLoss.FENCE and not ws.fencing_enabled:
-        config_error(
-            ws,
-            "constraint-fallback",
-            element,
-            id=element.get("id") or "",
-            name="loss-policy=stop",
-            value="loss-policy=fence needs fencing, which is disabled",
+        constraint_fallback(
+            ws, element, "loss-policy=fence needs fencing, which is disabled", "loss-policy=stop", is_error=True
         )
         return TicketLoss.STOP
     if text in (TicketLoss.STOP, TicketLoss.DEMOTE, TicketLoss.FENCE, TicketLoss.FREEZE):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.model.values.durations import history_interval, interval_ms, ms_to_s
+from hashell.model.values.durations import interval_ms, ms_to_s
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
 from hashell.model.values.scores import add_scores, parse_score
@@ -118,7 +118,7 @@ def _entries(ws: WorkingSet, node: Node, base: str) -> list[Entry]:
 
 
 def _matches(base: str, name: str, interval: int, entry: Entry) -> bool:
-    if entry.task.lower() != name.lower() or history_interval(entry.xml.get("interval")) != interval:
+    if entry.task.lower() != name.lower() or entry.interval != interval:
         return False
     if entry.id == f"{base}_last_failure_0":
         return True

@@ -118,17 +118,13 @@ def _active_recurring(ws: WorkingSet, rsc: Resource, node: Node, entries: list[E
 def _find_history_resource(ws: WorkingSet, node: Node, id: str) -> Resource | None:
     rsc = find_resource(ws, id)
     if rsc is None:
-        zero = find_resource(ws, f"{base_name(id)}:0")
-        if zero is not None and not zero.unique:
-            rsc = zero
-            parent: Resource | None = zero.top()
-        else:
-            parent = None
+        rsc = find_resource(ws, f"{base_name(id)}:0")
+        if rsc is None or rsc.unique:
+            return None
     elif rsc.variant != Variant.PRIMITIVE:
         return None
-    else:
-        parent = rsc.top()
-    if rsc is not None and parent is not None and parent.is_anonymous_clone():
+    parent = rsc.top()
+    if parent.is_anonymous_clone():
         if parent.is_bundled():
             rsc = _bundled_child(parent, node)
         else:

@@ -17,7 +17,7 @@ from hashell.stack.pengine.constructors.orderings import new_ordering
 from hashell.stack.pengine.constructors.resource_actions import clear_failcount_op, rsc_op
 from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.diagnostics import config_error, config_warning
-from hashell.stack.pengine.enums import INF, OnFail, Rel, Role, Variant
+from hashell.stack.pengine.enums import INF, OnFail, Rel, Role
 from hashell.stack.pengine.operations.digests import uses_container_host_address
 from hashell.stack.pengine.operations.op_config import find_op, op_meta, parse_on_fail, role_after_failure
 from hashell.stack.pengine.unpack.history.config_changes import clear_failcount_if_changed, parameters_changed
@@ -369,11 +369,7 @@ def _unpack_failure(history: History, entry: Entry, on_fail: int, fail_role: int
     if fail_role != Role.STARTED and rsc.next_role < fail_role:
         rsc.next_role = fail_role
     if fail_role == Role.STOPPED:
-        target = rsc
-        if rsc.parent is not None:
-            top = rsc.top()
-            if top.variant == Variant.CLONE and not top.unique:
-                target = top
+        target = rsc.top() if rsc.top().is_anonymous_clone() else rsc
         if ws.ledger is not None:
             ws.ledger.add(Kind.ON_FAIL_STOP, target, None, -INF, entry.id)
         ban_everywhere(ws, target)

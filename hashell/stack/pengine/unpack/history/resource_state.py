@@ -179,7 +179,6 @@ def _add_priority(rsc: Resource, node: Node, failed: bool) -> None:
         return
     priority = rsc.priority + (1 if rsc.orig_role == Role.PROMOTED else 0)
     node.priority += priority
-    if node.is_guest():
-        assert node.remote is not None and node.remote.launcher is not None
-        for host in node.remote.launcher.active_nodes:
+    if (launcher := node.guest_launcher()) is not None:
+        for host in launcher.active_nodes:
             host.priority += priority

@@ -21,6 +21,7 @@ from hashell.stack.pengine.unpack.resources.remote_connections import (
     DEFAULT_PORT,
     add_operation,
     add_pairs,
+    build_primitive,
     connection_xml,
 )
 
@@ -255,7 +256,7 @@ def _unpack_replica(ws: WorkingSet, rsc: Resource, launch: ContainerSettings, re
 
 def _ip_xml(launch: ContainerSettings, replica: Replica) -> _Element:
     id = _sanitize_id(f"{launch.prefix}-ip-{replica.ipaddr}")
-    xml = _primitive(id, "heartbeat", "IPaddr2")
+    xml = build_primitive(id, "heartbeat", "IPaddr2")
     pairs: list[tuple[str, str | None]] = [
         ("ip", replica.ipaddr),
         ("nic", launch.host_network),
@@ -266,17 +267,9 @@ def _ip_xml(launch: ContainerSettings, replica: Replica) -> _Element:
     return xml
 
 
-def _primitive(id: str, provider: str, type: str) -> _Element:
-    xml = etree.Element("primitive", id=id)
-    xml.set("class", "ocf")
-    xml.set("provider", provider)
-    xml.set("type", type)
-    return xml
-
-
 def _container_xml(launch: ContainerSettings, replica: Replica, image: str | None) -> _Element:
     id = _sanitize_id(f"{launch.prefix}-{launch.agent}-{replica.offset}")
-    xml = _primitive(id, "heartbeat", launch.agent)
+    xml = build_primitive(id, "heartbeat", launch.agent)
     command = launch.container_command
     if replica.child is not None:
         command = command or "/usr/sbin/pacemaker-remoted"

@@ -29,6 +29,10 @@ def is_remote_primitive(element: _Element) -> bool:
     )
 
 
+def build_primitive(id: str, provider: str, type: str) -> _Element:
+    return etree.Element("primitive", {"id": id, "class": "ocf", "provider": provider, "type": type})
+
+
 def add_pairs(parent: _Element, tag: str, id: str, pairs: list[tuple[str, str | None]]) -> None:
     """Append an attribute set of `<nvpair>` elements to a CIB element, skipping values that are None."""
     block = etree.SubElement(parent, tag, id=id)
@@ -56,10 +60,7 @@ def connection_xml(
     port: str | None = None,
 ) -> _Element:
     """Build the ocf:pacemaker:remote primitive that connects to the guest node `id`."""
-    xml = etree.Element("primitive", id=id)
-    xml.set("class", "ocf")
-    xml.set("provider", "pacemaker")
-    xml.set("type", "remote")
+    xml = build_primitive(id, "pacemaker", "remote")
     meta = [("internal_rsc", "true"), ("container", launcher), ("allow-migrate", migratable), ("is-managed", managed)]
     add_pairs(xml, "meta_attributes", f"{id}-meta_attributes", meta)
     if server or port:

@@ -26,7 +26,7 @@ from hashell.stack.pengine.unpack.resources.clones import force_anonymous, unpac
 from hashell.stack.pengine.unpack.resources.groups import unpack_group
 from hashell.stack.pengine.unpack.resources.lookup import dereference, find_resource, register
 from hashell.stack.pengine.unpack.resources.remote_connections import is_remote_primitive
-from hashell.stack.pengine.working_set import IdRef, WorkingSet
+from hashell.stack.pengine.working_set import WorkingSet
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -58,7 +58,7 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
         rsc.meta["clone"] = instance
     _unpack_flags(ws, rsc)
     _unpack_policies(ws, rsc)
-    apply_target_role(ws, rsc)
+    rsc.next_role = target_role(ws, rsc)
     if not _unpack_variant(ws, rsc):
         config_error(
             ws,
@@ -107,10 +107,9 @@ def _unpack_meta(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def _record_template_use(ws: WorkingSet, template: str, id: str) -> None:
-    ref = ws.templates.get(template)
-    if ref is None:
-        ref = ws.templates[template] = IdRef(template)
-    ref.add(id)
+    users = ws.templates[template] = ws.templates.get(template) or []
+    if id not in users:
+        users.append(id)
 
 
 def _unpack_flags(ws: WorkingSet, rsc: Resource) -> None:
@@ -221,12 +220,6 @@ def target_role(ws: WorkingSet, rsc: Resource) -> int:
     return role
 
 
-def apply_target_role(ws: WorkingSet, rsc: Resource) -> None:
-    role = target_role(ws, rsc)
-    if role != Role.UNKNOWN:
-        rsc.next_role = role
-
-
 def _unpack_variant(ws: WorkingSet, rsc: Resource) -> bool:
     if rsc.variant == Variant.GROUP:
         return unpack_group(ws, rsc, unpack_resource)
@@ -294,11 +287,11 @@ def link_remote(ws: WorkingSet, rsc: Resource) -> None:
 def unpack_tags(ws: WorkingSet) -> None:
     """Parse the tags and their member ids, without checking that the members exist."""
     for id, element in iter_children_with_id(ws, find_unique_element(ws.cib, "tags"), "tag"):
-        tag = ws.tags.setdefault(id, IdRef(id))
+        members = ws.tags.setdefault(id, [])
         for ref in element.iterchildren("obj_ref"):
             name = ref.get("id")
-            if name:
-                tag.add(name)
+            if name and name not in members:
+                members.append(name)
 
 
 def is_disabled(rsc: Resource) -> bool:

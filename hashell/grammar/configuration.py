@@ -196,12 +196,11 @@ class Configuration(Cib):
             out.remove(status)
         if elements is None:
             return out
-        wanted = {(e.tag, e.get("id", "")) for e in self._closure(elements)}
+        wanted = {(e.tag, e.get("id", "")) for e in map(self.top_of, elements)}
         configuration = out.find("configuration")
         for section in list(configuration if configuration is not None else []):
             if section.tag == "fencing-topology":
-                keep = any(e.tag == "fencing-topology" for e in elements)
-                if not keep:
+                if not any(e.tag == "fencing-topology" for e in elements):
                     detach(section)
                 continue
             for child in list(section):
@@ -210,9 +209,6 @@ class Configuration(Cib):
             if not len(section) and section.tag not in MANDATORY_SECTIONS:
                 detach(section)
         return out
-
-    def _closure(self, elements: list[Element]) -> list[Element]:
-        return [self.top_of(e) for e in elements]
 
 
 def render_object(bare: Element, element: Element, style: Style, keyword: str) -> RenderedStatement:

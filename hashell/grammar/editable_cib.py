@@ -162,10 +162,7 @@ class Cib:
 
     def _is_attached(self, element: Element) -> bool:
         """Return whether the element is still in the document."""
-        above: Element | None = element
-        while above is not None and above is not self.root:
-            above = above.getparent()
-        return above is not None
+        return self.root in element.iterancestors()
 
     def cache_object(self, element: Element) -> None:
         """Add a new configuration object to the cache for lookups by name."""

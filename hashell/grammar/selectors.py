@@ -10,9 +10,9 @@ import fnmatch
 from lxml.etree import _Element as Element
 
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import NoSuchObject, ObjectFault
-from hashell.grammar.editable_cib import object_id
-from hashell.grammar.syntax_tree import KEYWORDS, REFERENCES, keyword_of
+from hashell.grammar.diagnostics import NoSuchObject
+from hashell.grammar.editable_cib import object_error, object_id
+from hashell.grammar.syntax_tree import CONTAINERS, KEYWORDS, REFERENCES, keyword_of
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
 from hashell.model.text.spelling import closest_match
@@ -48,12 +48,8 @@ def _match_selector(config: Configuration, spec: str, original: Configuration | 
     if colon and kind == "type":
         keyword = KEYWORDS.get(value, value)
         if keyword not in KEYWORDS.values():
-            raise HashellError(
-                ObjectFault(
-                    message=f"'{value}' is not a type of object",
-                    hint=f"types: {' '.join(sorted(set(KEYWORDS.values())))}",
-                )
-            )
+            hint = f"types: {' '.join(sorted(set(KEYWORDS.values())))}"
+            raise object_error(f"'{value}' is not a type of object", hint)
         return [e for e in objects if keyword_of(e) == keyword]
     if colon and kind == "tag":
         members = [
@@ -70,7 +66,7 @@ def _match_selector(config: Configuration, spec: str, original: Configuration | 
     if any(c in spec for c in "*?"):
         found = [e for e in objects if fnmatch.fnmatchcase(object_id(e), spec)]
         if not found:
-            raise HashellError(ObjectFault(message=f"no object matches {spec}", hint="`show` lists all objects"))
+            raise object_error(f"no object matches {spec}", "`show` lists all objects")
         return found
     if config.find(spec) is None and closest_match(spec, ["changed"], 0.8):
         raise HashellError(NoSuchObject(name=spec, near="changed"))
@@ -90,11 +86,7 @@ def find_related_objects(config: Configuration, name: str) -> list[Element]:
             for e in objects
             if e.tag in ("primitive", "template") and name.lower() in config.query.agent(e).spec.lower()
         ]
-    chosen = [target]
-    holder = config.container_of(target)
-    while holder is not None:
-        chosen.append(holder)
-        holder = config.container_of(holder)
+    chosen = [target, *target.iterancestors(*CONTAINERS)]
     for element in objects:
         names = [element.get(a) for a in REFERENCES] + [r.get("id") for r in element.iter("obj_ref")]
         names += config.query.set_members(element)

@@ -87,23 +87,23 @@ class LogicalLine:
         return self.sources.get(self.position(offset)[0], "")
 
 
-def logical_lines(text: str, file: str = "", first_line: int = 1) -> list[LogicalLine]:
+def logical_lines(text: str, file: str = "") -> list[LogicalLine]:
     """Split configuration text into logical lines, one for each statement.
 
     A line that ends in a backslash is joined with the next line, and surrounding white space is stripped. Comment lines
     are attached to the statement that follows them.
     """
-    return list(iter_lines(text, file, first_line))
+    return list(iter_lines(text, file))
 
 
-def iter_lines(text: str, file: str = "", first_line: int = 1) -> Iterator[LogicalLine]:
+def iter_lines(text: str, file: str = "") -> Iterator[LogicalLine]:
     """Lazily yield the statements of a configuration text, with their continuation lines joined."""
     parts: list[str] = []
     length = 0
     comments: list[str] = []
     pending: LogicalLine | None = None
-    last_line = first_line + text.count("\n")
-    for number, raw in enumerate(text.split("\n"), first_line):
+    last_line = 1 + text.count("\n")
+    for number, raw in enumerate(text.split("\n"), 1):
         stripped = raw.strip()
         start = len(raw) - len(raw.lstrip())
         if pending is None and not stripped:
@@ -210,8 +210,12 @@ def quote_word(word: str) -> str:
         return word
     if '"' in word and "'" not in word:
         return f"'{word}'"
-    escaped = word.replace("\\", "\\\\").replace('"', '\\"')
-    return f'"{escaped}"'
+    return double_quote(word)
+
+
+def double_quote(text: str) -> str:
+    """Return text in double quotes, with its backslashes and double quotes escaped."""
+    return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
 #: `"value"` or `name="value"` as one or more whole arguments, which are separated by NUL.

@@ -25,6 +25,7 @@ from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.selectors import find_changed_objects
 from hashell.grammar.syntax_tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement
 from hashell.grammar.tokenizer import Word
+from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.schema import BadId, BadValue, DuplicateId
 from hashell.model.text.input_limits import MAX_ERRORS
@@ -34,10 +35,6 @@ _QUOTED = re.compile(r"[\"']([^\"']+)[\"']")
 _ELSEWHERE = re.compile(
     r"(referenced node|target) \S+ (does not exist|not a node)|"
     r"(resource|role|object|template) \S+ does not exist|\S+: no such resource template"
-)
-_EMPTY = (
-    '<cib validate-with="{}" crm_feature_set="3.20.0" epoch="0" num_updates="0" admin_epoch="0"><configuration>'
-    "<crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"
 )
 
 
@@ -77,7 +74,7 @@ def check_text(
     found: list[Diagnostic] = list(outcome.diagnostics)
     if len(found) > MAX_ERRORS:
         return found
-    before = Configuration(etree.fromstring(_EMPTY.format(schema)) if into is None else into, agents, parser)
+    before = Configuration(empty_cib(schema) if into is None else into, agents, parser)
     config = Configuration(before.root, agents, parser)
     statements = _drop_duplicates(outcome.statements)
     found += _unknown_names(statements, before, alone=into is None)

@@ -49,7 +49,7 @@ from hashell.grammar.diagnostics import (
     UnusableValue,
 )
 from hashell.grammar.editable_cib import Cib, object_id
-from hashell.grammar.syntax_tree import attributes, iter_own_elements, keyword_of
+from hashell.grammar.syntax_tree import REFERENCES, attributes, iter_own_elements, keyword_of
 from hashell.model.cib.feature_set import is_feature_set_at_least
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
@@ -319,7 +319,7 @@ def _check_meta_attributes(config: Configuration, element: Element) -> Iterator[
     known = _GROUP_META if element.tag == "group" else META_ATTRIBUTES
     for pair in element.findall("meta_attributes/nvpair"):
         name = pair.get("name")
-        if name in ("collocated", "ordered") and element.tag == "group" and _is_false(pair.get("value")):
+        if name in ("collocated", "ordered") and element.tag == "group" and boolean(pair.get("value")) is False:
             yield _error(
                 element, f"{name}=false on a group is deprecated", "use constraints with a resource set instead"
             )
@@ -338,12 +338,8 @@ def _suggest_name(name: str, known: Iterable[str]) -> str:
     return f"did you mean '{near}'?" if near else ""
 
 
-def _is_false(value: str | None) -> bool:
-    return boolean(value) is False
-
-
 def _list_constrained_resources(config: Configuration, element: Element) -> list[str]:
-    names = [element.get(a, "") for a in ("rsc", "with-rsc", "first", "then") if element.get(a)]
+    names = [element.get(a, "") for a in REFERENCES if element.get(a)]
     return names + config.query.set_members(element)
 
 

@@ -42,9 +42,7 @@ def find_schema_errors(config: Configuration) -> tuple[list[Diagnostic], list[Di
 
 def _owner(element: Element) -> str:
     """Return the name of the configuration object that contains an element."""
-    above: Element | None = element
-    while above is not None and not keyword_of(above):
-        above = above.getparent()
+    above = next(filter(keyword_of, (element, *element.iterancestors())), None)
     return object_id(above) if above is not None else str(element.tag)
 
 

@@ -9,6 +9,7 @@ from hashell.grammar.constraint_text.fields import BY_RULE, INFINITY, NODES_WHER
 from hashell.grammar.constraint_text.pieces import Values, key
 from hashell.grammar.constraint_text.rule_expressions import render_conditions
 from hashell.grammar.render.attribute_sets import score_text
+from hashell.grammar.render.constraints import member_text
 
 _BRACKETS = {"any": ("(", ")"), "one": ("[", "]"), "one-in-turn": ("[", "sequential=true ]")}
 
@@ -50,10 +51,6 @@ def _rule(values: Values, head: str, referenced: Collection[str]) -> str:
     return " ".join([*words, render_conditions(values, head)])
 
 
-def _member(name: str, qualifier: str) -> str:
-    return f"{name}:{qualifier}" if qualifier else name
-
-
 def _render_resources(values: Values, qualifier: str, least: int) -> list[str]:
     """Return the words of crm syntax that list a constraint's resources, as resource sets where necessary.
 
@@ -63,11 +60,11 @@ def _render_resources(values: Values, qualifier: str, least: int) -> list[str]:
     parts = list_resource_prefixes(values)
     single = len(parts) == 1 and len(names_in(values, "1")) == 1 and not values.get("1.how")
     if not values.get("sets") and (is_pair(values) if least > 1 else single):
-        return [_member(values.get(key(p, "resources"), ""), values.get(key(p, qualifier), "")) for p in parts]
+        return [member_text(values.get(key(p, "resources"), ""), values.get(key(p, qualifier), "")) for p in parts]
     words: list[str] = []
     for part in parts:
         opening, closing = _BRACKETS.get(values.get(key(part, "how"), ""), ("", ""))
-        members = [_member(name, values.get(key(part, qualifier), "")) for name in names_in(values, part)]
+        members = [member_text(name, values.get(key(part, qualifier), "")) for name in names_in(values, part)]
         words += [word for word in (opening, *members, closing) if word]
     plain = not any(values.get(key(part, "how")) for part in parts)
     count = sum(len(names_in(values, part)) for part in parts)

@@ -102,8 +102,7 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
             continue
         before = etree.tostring(constraint)
         what = f"{keyword_of(constraint)} {constraint.get('id')}"
-        keep = _drop_from_constraint(constraint, name, heir)
-        if not keep:
+        if not _drop_from_constraint(constraint, name, heir):
             cib.note(f"also deleted {what}, which refers to {name}")
             _delete(cib, constraint)
         elif etree.tostring(constraint) != before:

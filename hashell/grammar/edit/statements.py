@@ -36,6 +36,7 @@ from hashell.grammar.syntax_tree import (
     DEFAULT_SET_IDS,
     KEYWORDS,
     PROPERTY_LIKE,
+    RESOURCES,
     SECTIONS,
     Statement,
     detach,
@@ -246,14 +247,8 @@ class _Applier:
             for number, rule in enumerate(rules):
                 target.insert(number, rule)
         for pair in incoming.findall("nvpair"):
-            found = next(
-                (
-                    p
-                    for p in target.findall("nvpair")
-                    if p.get("name") == pair.get("name") and pair.get("name") is not None
-                ),
-                None,
-            )
+            named = target.iterfind("nvpair[@name]")
+            found = next((each for each in named if each.get("name") == pair.get("name")), None)
             if found is None:
                 target.append(pair)
             elif pair.get("value") is not None:
@@ -299,11 +294,7 @@ class _Applier:
 
     def _claim(self, statement: Statement, ident: str | None) -> None:
         if ident and ident in self.store:
-            raise HashellError(
-                DuplicateObject(
-                    place=statement.place, source=statement.source, kind=statement.keyword, name=ident, existing=True
-                )
-            )
+            raise _duplicate_error(statement, ident)
 
     def _topology(self, statement: Statement, element: Element) -> Element:
         levels = element.findall("fencing-level")
@@ -317,20 +308,11 @@ class _Applier:
                     )
         old = self.config.configuration.find("fencing-topology")
         if old is not None and self.mode is Mode.CREATE and len(old):
-            raise HashellError(
-                DuplicateObject(
-                    place=statement.place,
-                    source=statement.source,
-                    kind="fencing_topology",
-                    name="fencing_topology",
-                    existing=True,
-                )
-            )
+            raise _duplicate_error(statement, "fencing_topology")
+        assign(element, self.store, old)
         if old is not None:
-            assign(element, self.store, old)
             substitute(old, element)
         else:
-            assign(element, self.store)
             self.config.configuration.append(element)
         return element
 
@@ -339,12 +321,9 @@ class _Applier:
     def _object(self, statement: Statement, element: Element) -> Element:
         ident = element.get("id", "")
         old = self.config.find(ident) if ident in self.store else None
-        if old is not None and old.tag == "node":
+        if old is not None and (old.tag == "node" or not self._is_replaceable(old, statement.keyword)):
             old = None
-        if old is None or not self._is_replaceable(old, statement.keyword):
-            self._claim(statement, ident)
-            old = None
-        elif self.mode is Mode.CREATE:
+        if old is None or self.mode is Mode.CREATE:
             self._claim(statement, ident)
         self._check_targets(statement, element)
         assign(element, self.store, old)
@@ -451,15 +430,7 @@ class _Applier:
         self._constrained.update(names)
         for name in dict.fromkeys(names):
             target = self.config.find(name)
-            if target is None or keyword_of(target) not in (
-                "primitive",
-                "group",
-                "clone",
-                "ms",
-                "bundle",
-                "rsc_template",
-                "tag",
-            ):
+            if target is None or target.tag not in (*RESOURCES, "template", "tag"):
                 if self.mode is Mode.CREATE:
                     self.config.notes.append(
                         CheckWarning(
@@ -508,14 +479,9 @@ class _Applier:
         Return whether the repair succeeded. The id can get lost when a configuration is edited as text, because
         `configure show` omits the ids of parameter sets.
         """
-        found = (
-            next((e for e in self.previous.iterfind(f"configuration//{tag}") if e.get("id") == ref), None)
-            if self.previous is not None
-            else None
-        )
-        above = found.getparent() if found is not None else None
-        while above is not None and not keyword_of(above):
-            above = above.getparent()
+        earlier = () if self.previous is None else self.previous.iterfind(f"configuration//{tag}")
+        found = next((each for each in earlier if each.get("id") == ref), None)
+        above = None if found is None else next(filter(keyword_of, found.iterancestors()), None)
         heir = self.config.find(object_id(above)) if above is not None else None
         if above is None or heir is None or found is None:
             return False
@@ -525,6 +491,14 @@ class _Applier:
             return False
         alike[place].set("id", ref)
         return True
+
+
+def _duplicate_error(statement: Statement, name: str) -> HashellError:
+    return HashellError(
+        DuplicateObject(
+            place=statement.place, source=statement.source, kind=statement.keyword, name=name, existing=True
+        )
+    )
 
 
 def comment_text(text: str) -> str:

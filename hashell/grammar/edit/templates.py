@@ -71,12 +71,10 @@ def _find_simple_set(element: Element, tag: str) -> Element | None:
 
 
 def _share_values(made: Element, chosen: list[Element], tag: str) -> None:
-    blocks = [_find_simple_set(e, tag) for e in chosen]
-    if any(b is None for b in blocks):
+    blocks = [block for each in chosen if (block := _find_simple_set(each, tag)) is not None]
+    if len(blocks) < len(chosen):
         return
-    values = [
-        {p.get("name"): p.get("value") for p in b.findall("nvpair") if p.get("name")} for b in blocks if b is not None
-    ]
+    values = [{p.get("name"): p.get("value") for p in b.findall("nvpair") if p.get("name")} for b in blocks]
     common = [n for n, v in values[0].items() if all(n in one and one[n] == v for one in values[1:])]
     if not common:
         return
@@ -86,8 +84,6 @@ def _share_values(made: Element, chosen: list[Element], tag: str) -> None:
             target, "nvpair", {"name": name or "", "value": values[0][name] or "", "id": f"{target.get('id')}-{name}"}
         )
     for block in blocks:
-        if block is None:
-            continue
         for pair in block.findall("nvpair"):
             if pair.get("name") in common:
                 block.remove(pair)
@@ -101,7 +97,7 @@ def _share_operations(made: Element, chosen: list[Element]) -> None:
 
     keys = [[key(op) for op in e.findall("operations/op")] for e in chosen]
     common = [k for k in keys[0] if k is not None and all(k in one for one in keys[1:])]
-    if not common or any(e.find("operations") is None for e in chosen):
+    if not common:
         return
     target = etree.SubElement(made, "operations")
     for one in common:

@@ -1,4 +1,4 @@
-"""Statements about nodes, cluster properties, defaults, tags and fencing levels (docs/protocols/crm-language.md 2)."""
+"""Statements about nodes, properties, defaults, tags, fencing levels and alerts (docs/protocols/crm-language.md 2)."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from hashell.grammar.parse.token_parsers import (
     SEP,
     Mark,
     Parser,
+    anything,
     description,
     id_words,
     identifier,
     idref_words,
+    keyword,
     mark,
     nvpair,
     require_end,
     split_marks,
+    with_description,
     word,
 )
 from hashell.grammar.syntax_tree import Elem
@@ -33,9 +36,7 @@ def _node(tokens: Any) -> Elem:
     attrs["uname"] = uname
     if kind:
         attrs["type"] = kind
-    if "description" in marks:
-        attrs["description"] = marks["description"]
-    return Elem("node", attrs, elements)
+    return Elem("node", with_description(marks, **attrs), elements)
 
 
 def node() -> Parser:
@@ -106,9 +107,7 @@ def _topology(text: str, loc: int, tokens: Any) -> Elem:
         key, attrs = _target_attrs(target)
         counts[key] = counts.get(key, 0) + 1
         level = {"index": str(counts[key]), "devices": token.value}
-        if "target" in attrs:
-            level = {**attrs, **level}
-        elif "target-pattern" in attrs:
+        if "target-pattern" in attrs:
             level = {**level, **attrs}
         else:
             level = {**attrs, **level}
@@ -154,3 +153,45 @@ def acl_members(tag_: str) -> Parser:
         return Elem(tag_, {"id": marks["name"]}, elements)
 
     return require_end((name - pp.OneOrMore(role)).set_parse_action(action), "the id of a role")
+
+
+def _brace(char: str) -> Parser:
+    return word(rf"\{char}", f"'{char}'").suppress()
+
+
+def _select() -> Parser:
+    plain = word("nodes|fencing|resources", "nodes, fencing, resources or attributes { … }")
+    plain.set_parse_action(lambda t: Elem(f"select_{t[0].lower()}"))
+    name = word(rf"[^{SEP}={{}}]+", "an attribute name").set_parse_action(lambda t: Elem("attribute", {"name": t[0]}))
+    names = (keyword("attributes") + _brace("{") - pp.ZeroOrMore(name) - _brace("}")).set_parse_action(
+        lambda t: Elem("select_attributes", {}, list(t))
+    )
+    return (keyword("select") - pp.OneOrMore(plain | names)).set_parse_action(lambda t: Elem("select", {}, list(t)))
+
+
+def _recipient(tokens: Any) -> Elem:
+    marks, elements = split_marks(tokens)
+    return Elem("recipient", with_description(marks, value=marks["value"]), elements)
+
+
+def alert() -> Parser:
+    one_rule = rule()
+    sets = keyword_set("attributes", "instance_attributes", one_rule) | keyword_set("meta", "meta_attributes", one_rule)
+    value = mark("value", word(rf"(?![{{}}](?:{SEP}|\Z))[^{SEP}]+", "a recipient"))
+    inner = value + pp.Opt(description()) + pp.ZeroOrMore(sets)
+    recipient = (keyword("to") - (_brace("{") - inner - _brace("}") | inner)).set_parse_action(_recipient)
+
+    def action(tokens: Any) -> Elem:
+        marks, elements = split_marks(tokens)
+        for number, element in enumerate((e for e in elements if e.tag == "recipient"), 1):
+            element.attrs = {"id": f"{marks['name']}-recipient-{number}", **element.attrs}
+        return Elem("alert", with_description(marks, id=marks["name"], path=marks["path"]), elements)
+
+    name = mark("name", identifier("the id of the alert"))
+    body = (
+        name
+        - mark("path", anything("the path of the agent"))
+        + pp.Opt(description())
+        + pp.ZeroOrMore(_select() | sets | recipient)
+    )
+    return require_end(body.set_parse_action(action), "attributes, meta, select or to")

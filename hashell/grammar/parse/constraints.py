@@ -187,8 +187,7 @@ def _order(text: str, loc: int, tokens: Any) -> Elem:
     if tail is not None:
         element.attrs["symmetrical"] = boolean(text, tail.loc, tail.text.split("=", 1)[1])
     if _is_simple(words, 2):
-        attrs = _simple_attrs(text, words, ("first", "then"), "action")
-        element.attrs.update(attrs)
+        element.attrs.update(_simple_attrs(text, words, ("first", "then"), "action"))
     else:
         element.children = _SetBuilder(text, "action").build(words)
     return element
@@ -241,42 +240,29 @@ def rsc_ticket() -> Parser:
     return require_end(body.set_parse_action(_ticket), "a resource")
 
 
-def _brace_set(text: str, loc: int, tokens: Any) -> Mark:
+def _brace_set(text: str, loc: int, tokens: Any) -> list[Elem]:
     if not tokens:
         raise fail(text, loc, "at least one resource between { and }")
-    return _SetMark("sets", "", tuple(_SetBuilder(text, "role").build(list(tokens))))
+    return _SetBuilder(text, "role").build(list(tokens))
 
 
-class _SetMark(Mark):
-    """The parsed resource sets of a `location` statement, held until the parser builds the constraint."""
-
-    def __init__(self, kind: str, value: str, sets: tuple[Elem, ...]) -> None:
-        super().__init__(kind, value)
-        object.__setattr__(self, "sets", sets)
+def _read_attributes(tokens: Any, kind: str) -> dict[str, str]:
+    return dict(token.value.split("=", 1) for token in tokens if isinstance(token, Mark) and token.kind == kind)
 
 
 def _location(tokens: Any) -> Elem:
     marks, elements = split_marks(tokens)
-    element = Elem("rsc_location", {"id": marks["name"]})
+    element = Elem("rsc_location", {"id": marks["name"]}, elements)
     if "rsc" in marks:
         element.attrs["rsc"] = marks["rsc"]
     if "pattern" in marks:
         element.attrs["rsc-pattern"] = marks["pattern"]
-    for token in tokens:
-        if isinstance(token, _SetMark):
-            element.children += list(getattr(token, "sets"))  # noqa: B009
-        elif isinstance(token, Mark) and token.kind == "attr":
-            name, _, value = token.value.partition("=")
-            element.attrs[name] = value
+    element.attrs.update(_read_attributes(tokens, "attr"))
     if "node" in marks:
         name, score = score_attribute(marks["score"])
         element.attrs[name] = score
         element.attrs["node"] = marks["node"]
-    late = [t for t in tokens if isinstance(t, Mark) and t.kind == "late"]
-    for token in late:
-        name, _, value = token.value.partition("=")
-        element.attrs[name] = value
-    element.children += elements
+    element.attrs.update(_read_attributes(tokens, "late"))
     return element
 
 

@@ -31,7 +31,6 @@ _KEYWORDS = ("params", "meta", "utilization", "operations", "op", "op_params", "
 _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 _NODE = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]*\Z")
 _AGENT = re.compile(r"@[A-Za-z_][\w.-]*\Z|[A-Za-z_][\w.-]*(?::[\w.-]+){0,2}\Z", re.ASCII)
-_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 _LABEL = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*:\Z")
 
 
@@ -58,7 +57,7 @@ def _pairs(words: list[str], start: int) -> tuple[list[Elem], int] | None:
         name, equals, value = words[start].partition("=")
         if not equals:
             break
-        if not _NAME.match(name) or name == "description":
+        if not _ID.match(name) or name == "description":
             return None
         found.append(Elem("nvpair", {"name": name, "value": value}))
         start += 1
@@ -113,7 +112,7 @@ def _primitive(words: list[str]) -> Elem | None:
 
 
 def _operation(words: list[str], index: int) -> tuple[Elem, int] | None:
-    if index >= len(words) or not _NAME.match(words[index]) or words[index].lower() in _KEYWORDS:
+    if index >= len(words) or not _ID.match(words[index]) or words[index].lower() in _KEYWORDS:
         return None
     element = Elem("op", {"name": words[index]})
     found = _pairs(words, index + 1)
@@ -229,7 +228,7 @@ def _plain_set(element: Any) -> bool:
         if (
             not pair.get("id")
             or value is None
-            or not _NAME.match(name)
+            or not _ID.match(name)
             or name == "description"
             or (not _VALUE.match(value))
         ):
@@ -241,7 +240,7 @@ def _plain_set(element: Any) -> bool:
 def _plain_operations(element: Any) -> bool:
     seen = set()
     for op in element:
-        if op.tag != "op" or len(op) or not _NAME.match(op.get("name", "")) or op.get("name", "").lower() in _KEYWORDS:
+        if op.tag != "op" or len(op) or not _ID.match(op.get("name", "")) or op.get("name", "").lower() in _KEYWORDS:
             return False
         if (
             not {"id", "name", *OP_ATTRIBUTES}.issuperset(op.keys())

@@ -298,7 +298,7 @@ def _keywords_in(expected: str) -> list[str]:
 
 
 def _builders() -> dict[str, Callable[[], Any]]:
-    from hashell.grammar.parse import acl, alerts, cluster, constraints, resources
+    from hashell.grammar.parse import acl, cluster, constraints, resources
 
     return {
         "node": cluster.node,
@@ -321,5 +321,5 @@ def _builders() -> dict[str, Callable[[], Any]]:
         "acl_group": lambda: cluster.acl_members("acl_group"),
         "role": acl.role,
         "user": acl.user,
-        "alert": alerts.alert,
+        "alert": cluster.alert,
     }

@@ -9,7 +9,7 @@ and pyparsing's white space is SEP alone. Importing this module imports pyparsin
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import pyparsing as pp
@@ -50,9 +50,9 @@ def keyword(name: str, *aliases: str) -> Parser:
     return word("|".join(re.escape(n) for n in (name, *aliases)), name).suppress()
 
 
-def mark(kind: str, parser: Parser, change: Callable[[str], str] = str) -> Parser:
+def mark(kind: str, parser: Parser) -> Parser:
     """Make a parser label its result with a kind, such as id or score, by wrapping it in a `Mark`."""
-    return parser.add_parse_action(lambda t: Mark(kind, change(t[0])))
+    return parser.add_parse_action(lambda t: Mark(kind, t[0]))
 
 
 def fail(text: str, loc: int, message: str) -> Exception:

@@ -15,14 +15,14 @@ from hashell.grammar.tokenizer import quote_word
 from hashell.model.values.scalars import integer
 
 
-def _member(name: str, qualifier: str | None) -> str:
+def member_text(name: str, qualifier: str | None) -> str:
     return f"{name}:{qualifier}" if qualifier else name
 
 
 def resource_words(element: Element) -> list[str]:
     """Render a constraint's resource set as words of crm syntax: its members and any brackets."""
     qualifier = element.get("action") or element.get("role")
-    words = [_member(ref.get("id", ""), qualifier) for ref in children(element)]
+    words = [member_text(ref.get("id", ""), qualifier) for ref in children(element)]
     sequential, require_all = element.get("sequential", "true"), element.get("require-all", "true")
     if require_all == "false":
         tail = ["sequential=true"] if sequential != "false" else []
@@ -65,7 +65,7 @@ def _pair(element: Element, first: str, second: str, suffix: str) -> list[str]:
     words = []
     for prefix in (first, second):
         qualifier = element.get(f"{prefix}-{suffix}") or element.get(f"{prefix}-instance")
-        words.append(_member(element.get(prefix, ""), qualifier))
+        words.append(member_text(element.get(prefix, ""), qualifier))
     return words
 
 
@@ -93,7 +93,7 @@ def order(keyword: str, element: Element, style: Style) -> RenderedStatement:
 def rsc_ticket(keyword: str, element: Element, style: Style) -> RenderedStatement:
     words = [keyword, element.get("id", ""), f"{element.get('ticket', '')}:"]
     if element.get("rsc"):
-        words.append(_member(element.get("rsc", ""), element.get("rsc-role")))
+        words.append(member_text(element.get("rsc", ""), element.get("rsc-role")))
     else:
         words += _sets(element, 1)
     if element.get("loss-policy"):

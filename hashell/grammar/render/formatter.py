@@ -14,7 +14,7 @@ from hashell.grammar.parse.character_checks import check_backslashes
 from hashell.grammar.parse.parser import CrmParser
 from hashell.grammar.render.quoting import quote
 from hashell.grammar.syntax_tree import KEYWORDS, Statement
-from hashell.grammar.tokenizer import LogicalLine, Word, logical_lines, split_words
+from hashell.grammar.tokenizer import LogicalLine, Word, double_quote, logical_lines, split_words
 from hashell.model.diagnostics import HashellError
 
 _RESOURCE = ("params", "meta", "utilization", "operations", "op", "op_params", "op_meta")
@@ -131,11 +131,7 @@ def _in_rule(row: list[str]) -> bool:
 def _word(text: str) -> str:
     match = _PAIR.match(text)
     if match and not _SAFE.match(text):
-        return f"{match[1]}={_double_quote(match[2])}"
+        return f"{match[1]}={double_quote(match[2])}"
     if match:
         return f"{match[1]}={quote(match[2])}"
-    return text if _SAFE.match(text) else _double_quote(text)
-
-
-def _double_quote(text: str) -> str:
-    return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
+    return text if _SAFE.match(text) else double_quote(text)

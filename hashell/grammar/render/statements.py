@@ -20,7 +20,7 @@ from hashell.grammar.render.attribute_sets import (
     set_line,
 )
 from hashell.grammar.render.quoting import always_quote, name_value, quote
-from hashell.grammar.syntax_tree import CHILD_REF, attributes, keyword_of
+from hashell.grammar.syntax_tree import CHILD_REF, attributes
 
 
 def agent_text(element: Element) -> str:
@@ -190,37 +190,35 @@ def _render_selection(element: Element) -> str:
     return " ".join(["attributes", "{", *(c.get("name", "") for c in children(element)), "}"])
 
 
-def renderers() -> dict[str, Callable[[str, Element, Style], RenderedStatement]]:
-    """Return the render function for each statement keyword."""
-    return {
-        "node": _node,
-        "primitive": _primitive,
-        "rsc_template": _primitive,
-        "group": _container,
-        "clone": _container,
-        "ms": _container,
-        "bundle": _bundle,
-        "tag": _tag,
-        "property": _property,
-        "rsc_defaults": _property,
-        "op_defaults": _property,
-        "role": _role,
-        "user": _user,
-        "acl_target": _acl_members,
-        "acl_group": _acl_members,
-        "alert": _alert,
-        "location": constraints.location,
-        "colocation": constraints.colocation,
-        "order": constraints.order,
-        "rsc_ticket": constraints.rsc_ticket,
-        "fencing_topology": constraints.fencing_topology,
-    }
+#: The render function for each statement keyword.
+_RENDERERS: dict[str, Callable[[str, Element, Style], RenderedStatement]] = {
+    "node": _node,
+    "primitive": _primitive,
+    "rsc_template": _primitive,
+    "group": _container,
+    "clone": _container,
+    "ms": _container,
+    "bundle": _bundle,
+    "tag": _tag,
+    "property": _property,
+    "rsc_defaults": _property,
+    "op_defaults": _property,
+    "role": _role,
+    "user": _user,
+    "acl_target": _acl_members,
+    "acl_group": _acl_members,
+    "alert": _alert,
+    "location": constraints.location,
+    "colocation": constraints.colocation,
+    "order": constraints.order,
+    "rsc_ticket": constraints.rsc_ticket,
+    "fencing_topology": constraints.fencing_topology,
+}
 
 
-def render(element: Element, style: Style, keyword: str = "") -> RenderedStatement:
+def render(element: Element, style: Style, keyword: str) -> RenderedStatement:
     """Render an object as a statement. Details that the crm language cannot express are lost."""
-    keyword = keyword or keyword_of(element)
-    rendered = renderers()[keyword](keyword, element, style)
+    rendered = _RENDERERS[keyword](keyword, element, style)
     rendered.comments = comments_of(element)
     return rendered
 

@@ -13,13 +13,8 @@ from collections.abc import Iterable, Sequence
 from lxml import etree
 
 from hashell.model.cib.digest import VOLATILE, digest_v2
-from hashell.model.cib.document import attributes, copy_tree
+from hashell.model.cib.document import Rc, attributes, copy_tree
 from hashell.model.cib.version import COUNTERS, CibVersion, counter
-
-OLD_DATA = -205
-DIFF_FAILED = -206
-DIFF_RESYNC = -207
-UNKNOWN_FORMAT = -217
 
 _STEP = re.compile(r"/([^/\[\]]+)(?:\[@id='(.*?)'\](?=/|$))?")
 
@@ -304,10 +299,10 @@ def check_version(cib: etree._Element, patch: etree._Element) -> int:
     target = _side(patch, "target", ours._replace(num_updates=ours.num_updates + 1))
     for mine, start in zip(ours, source):
         if mine < start:
-            return DIFF_RESYNC
+            return Rc.DIFF_RESYNC
         if mine > start:
-            return OLD_DATA
-    return 0 if any(end > start for end, start in zip(target, source)) else OLD_DATA
+            return Rc.OLD_DATA
+    return 0 if any(end > start for end, start in zip(target, source)) else Rc.OLD_DATA
 
 
 def _side(patch: etree._Element, tag: str, default: CibVersion) -> CibVersion:
@@ -324,7 +319,7 @@ def apply(cib: etree._Element, patch: etree._Element, *, check: bool = True) -> 
     2, DIFF_RESYNC or OLD_DATA for a version mismatch (only with `check`), and DIFF_FAILED if a change does not apply.
     """
     if patch.get("format") != "2":
-        return UNKNOWN_FORMAT
+        return Rc.UNKNOWN_FORMAT
     if check and (rc := check_version(cib, patch)):
         return rc
     deferred: list[tuple[int, etree._Element, etree._Element]] = []
@@ -339,7 +334,7 @@ def apply(cib: etree._Element, patch: etree._Element, *, check: bool = True) -> 
         parent.insert(position, node)
     digest = patch.get("digest")
     if not rc and digest is not None and digest != digest_v2(cib):
-        rc = DIFF_FAILED
+        rc = Rc.DIFF_FAILED
     return rc
 
 
@@ -350,26 +345,26 @@ def _apply_one(
     position = counter(change, "position", -1)
     target = find_path(cib, change.get("path", ""), position if operation == "delete" else None)
     if target is None:
-        return 0 if operation == "delete" else DIFF_FAILED
+        return 0 if operation == "delete" else Rc.DIFF_FAILED
     parent = target.getparent()
     if operation == "create":
         if not len(change):
-            return DIFF_FAILED
+            return Rc.DIFF_FAILED
         deferred.append((position if position >= 0 else 1 << 30, target, copy_tree(change[0])))
     elif operation == "modify":
         result = change.find("change-result")
         if result is None or not len(result):
-            return DIFF_FAILED
+            return Rc.DIFF_FAILED
         _replace_attributes(target, attributes(result[0]))
     elif parent is None:
-        return DIFF_FAILED
+        return Rc.DIFF_FAILED
     elif operation == "delete":
         parent.remove(target)
     elif operation == "move":
         parent.append(target)
         deferred.append((position, parent, target))
     else:
-        return DIFF_FAILED
+        return Rc.DIFF_FAILED
     return 0
 
 

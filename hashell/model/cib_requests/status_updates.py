@@ -125,10 +125,8 @@ class _PathUpdate:
         if self._added is not None and (parent := self._added.getparent()) is not None:
             parent.remove(self._added)
         for before, target in self._changed:
-            for name in list(attributes(target)):
-                del target.attrib[name]
-            for name, value in before.items():
-                target.set(name, value)
+            target.attrib.clear()
+            target.attrib.update(list(before.items()))
 
     def finish(self, cib: etree._Element) -> CibOutcome:
         found = []
@@ -263,9 +261,6 @@ class _StatusUpdate:
             parent = scope.getparent()
             if parent is not None:
                 parent.replace(scope, old)
-        self._restore_root()
-
-    def _restore_root(self) -> None:
         self._cib.set("num_updates", self._root.get("num_updates", "0"))
 
     def finish(self) -> CibOutcome:

@@ -43,10 +43,7 @@ def query(cib: etree._Element, section: str | None, options: CallOption) -> Resu
     """Return a copy of the CIB, a section or the matches of an XPath. The code is ENXIO if nothing matches."""
     if options & CallOption.XPATH:
         return _query_xpath(cib, section or "", options)
-    if section in (None, "", "all"):
-        found: etree._Element | None = cib
-    else:
-        found = find_section(cib, section)
+    found = find_section(cib, section)
     if found is None:
         return Rc.ENXIO, None
     if options & CallOption.NO_CHILDREN:

@@ -44,10 +44,6 @@ class Option:
         return not self.choices or value.lower() in self.choices
 
 
-def _option(name: str, kind: str, default: str | None, text: str, choices: tuple[str, ...] = ()) -> Option:
-    return Option(name, kind, default, text, choices)
-
-
 # Internal option, set only in scheduler inputs (see `hashell.model.fencing_lease_policy.promotion_guard`).
 COUNT_RESTING = "count-resting-primaries"
 #: Options that the cluster itself writes.
@@ -58,68 +54,68 @@ _MAKES = ("majority", "hashell", "pacemaker")
 _PLACEMENT = ("default", "utilization", "minimal", "balanced")
 
 _ALL = (
-    _option("no-quorum-policy", "choice", "stop", "what to do when the cluster does not have quorum", _QUORUM),
-    _option("shutdown-lock", "boolean", "false", "keep resources locked to a node that shuts down cleanly"),
-    _option("shutdown-lock-limit", "interval", "0", "how long a shutdown lock lasts; 0 is unlimited"),
-    _option("symmetric-cluster", "boolean", "true", "whether resources may run anywhere unless forbidden"),
-    _option("maintenance-mode", "boolean", "false", "whether the cluster stops managing all resources"),
-    _option("start-failure-is-fatal", "boolean", "true", "whether one failed start bans a resource from the node"),
-    _option("enable-startup-probes", "boolean", "true", "whether to probe for resources that are already active"),
-    _option("stonith-enabled", "boolean", "true", "whether nodes may be fenced"),
-    _option("stonith-action", "choice", "reboot", "action used to fence a node", ("reboot", "off")),
-    _option("stonith-timeout", "interval", "60s", "how long fencing may take"),
-    _option("have-watchdog", "boolean", "false", "whether watchdog fencing is available (set by the cluster)"),
-    _option("stonith-watchdog-timeout", "timeout", "0", "how long a lost node needs to fence itself"),
-    _option("concurrent-fencing", "boolean", "true", "whether several nodes may be fenced at once"),
-    _option("fence-remote-without-quorum", "boolean", "false", "whether a minority may fence remote nodes"),
-    _option("startup-fencing", "boolean", "true", "whether to fence unseen nodes at startup"),
-    _option("priority-fencing-delay", "interval", "0", "fencing delay for the node with the more important resources"),
-    _option("node-pending-timeout", "interval", "0", "how long a node may take to join; 0 is unlimited"),
-    _option("cluster-delay", "interval", "60s", "maximum time for messages between nodes"),
-    _option("batch-limit", "integer", "0", "maximum parallel actions in the cluster; 0 adapts to load"),
-    _option("migration-limit", "integer", "-1", "maximum parallel live migrations per node; -1 is unlimited"),
-    _option("stop-all-resources", "boolean", "false", "whether the cluster stops all resources"),
-    _option("stop-orphan-resources", "boolean", "true", "whether to stop resources deleted from the CIB"),
-    _option("stop-orphan-actions", "boolean", "true", "whether to cancel operations deleted from the CIB"),
-    _option("pe-error-series-max", "integer", "-1", "how many scheduler inputs with errors to keep"),
-    _option("pe-warn-series-max", "integer", "5000", "how many scheduler inputs with warnings to keep"),
-    _option("pe-input-series-max", "integer", "4000", "how many scheduler inputs without errors or warnings to keep"),
-    _option("node-health-strategy", "choice", "none", "how node health attributes move resources", _HEALTH),
-    _option("node-health-base", "score", "0", "base score to which a node's health attributes are added"),
-    _option("node-health-green", "score", "0", "score of a green health attribute"),
-    _option("node-health-yellow", "score", "0", "score of a yellow health attribute"),
-    _option("node-health-red", "score", "-INFINITY", "score of a red health attribute"),
-    _option("placement-strategy", "choice", "default", "how utilization affects placement", _PLACEMENT),
-    _option("cluster-name", "string", None, "name of the cluster"),
+    Option("no-quorum-policy", "choice", "stop", "what to do when the cluster does not have quorum", _QUORUM),
+    Option("shutdown-lock", "boolean", "false", "keep resources locked to a node that shuts down cleanly"),
+    Option("shutdown-lock-limit", "interval", "0", "how long a shutdown lock lasts; 0 is unlimited"),
+    Option("symmetric-cluster", "boolean", "true", "whether resources may run anywhere unless forbidden"),
+    Option("maintenance-mode", "boolean", "false", "whether the cluster stops managing all resources"),
+    Option("start-failure-is-fatal", "boolean", "true", "whether one failed start bans a resource from the node"),
+    Option("enable-startup-probes", "boolean", "true", "whether to probe for resources that are already active"),
+    Option("stonith-enabled", "boolean", "true", "whether nodes may be fenced"),
+    Option("stonith-action", "choice", "reboot", "action used to fence a node", ("reboot", "off")),
+    Option("stonith-timeout", "interval", "60s", "how long fencing may take"),
+    Option("have-watchdog", "boolean", "false", "whether watchdog fencing is available (set by the cluster)"),
+    Option("stonith-watchdog-timeout", "timeout", "0", "how long a lost node needs to fence itself"),
+    Option("concurrent-fencing", "boolean", "true", "whether several nodes may be fenced at once"),
+    Option("fence-remote-without-quorum", "boolean", "false", "whether a minority may fence remote nodes"),
+    Option("startup-fencing", "boolean", "true", "whether to fence unseen nodes at startup"),
+    Option("priority-fencing-delay", "interval", "0", "fencing delay for the node with the more important resources"),
+    Option("node-pending-timeout", "interval", "0", "how long a node may take to join; 0 is unlimited"),
+    Option("cluster-delay", "interval", "60s", "maximum time for messages between nodes"),
+    Option("batch-limit", "integer", "0", "maximum parallel actions in the cluster; 0 adapts to load"),
+    Option("migration-limit", "integer", "-1", "maximum parallel live migrations per node; -1 is unlimited"),
+    Option("stop-all-resources", "boolean", "false", "whether the cluster stops all resources"),
+    Option("stop-orphan-resources", "boolean", "true", "whether to stop resources deleted from the CIB"),
+    Option("stop-orphan-actions", "boolean", "true", "whether to cancel operations deleted from the CIB"),
+    Option("pe-error-series-max", "integer", "-1", "how many scheduler inputs with errors to keep"),
+    Option("pe-warn-series-max", "integer", "5000", "how many scheduler inputs with warnings to keep"),
+    Option("pe-input-series-max", "integer", "4000", "how many scheduler inputs without errors or warnings to keep"),
+    Option("node-health-strategy", "choice", "none", "how node health attributes move resources", _HEALTH),
+    Option("node-health-base", "score", "0", "base score to which a node's health attributes are added"),
+    Option("node-health-green", "score", "0", "score of a green health attribute"),
+    Option("node-health-yellow", "score", "0", "score of a yellow health attribute"),
+    Option("node-health-red", "score", "-INFINITY", "score of a red health attribute"),
+    Option("placement-strategy", "choice", "default", "how utilization affects placement", _PLACEMENT),
+    Option("cluster-name", "string", None, "name of the cluster"),
 )
 
 # Scheduler options.
 CLUSTER_OPTIONS: Mapping[str, Option] = {option.name: option for option in _ALL}
 
 _OF_DAEMONS = (
-    _option("dc-deadtime", "interval", "20s", "how long a starting node waits for a DC"),
-    _option("cluster-recheck-interval", "interval", "15min", "how often time-based rules are re-evaluated"),
-    _option("fence-reaction", "choice", "stop", "how a node reacts to notice of its own fencing", ("stop", "panic")),
-    _option("election-timeout", "interval", "2min", "timeout for a DC election"),
-    _option("shutdown-escalation", "interval", "20min", "how long a graceful shutdown may take before it is forced"),
-    _option("join-integration-timeout", "interval", "3min", "timeout for the integration phase of a join"),
-    _option("join-finalization-timeout", "interval", "30min", "timeout for the finalization phase of a join"),
-    _option(
+    Option("dc-deadtime", "interval", "20s", "how long a starting node waits for a DC"),
+    Option("cluster-recheck-interval", "interval", "15min", "how often time-based rules are re-evaluated"),
+    Option("fence-reaction", "choice", "stop", "how a node reacts to notice of its own fencing", ("stop", "panic")),
+    Option("election-timeout", "interval", "2min", "timeout for a DC election"),
+    Option("shutdown-escalation", "interval", "20min", "how long a graceful shutdown may take before it is forced"),
+    Option("join-integration-timeout", "interval", "3min", "timeout for the integration phase of a join"),
+    Option("join-finalization-timeout", "interval", "30min", "timeout for the finalization phase of a join"),
+    Option(
         "dropout-tolerance",
         "interval",
         "6s",
         "how long a lost node may be away before it is fenced, and resources may run without quorum; 0 disables",
     ),
-    _option(
+    Option(
         "start-alone",
         "choice",
         "never",
         "which node of two may fence its absent peer and start the resources without an operator",
         ("never", "last-survivor", "any-node"),
     ),
-    _option("start-alone-delay", "interval", "2min", "how long a starting node waits for its peer before it does so"),
-    _option("transition-delay", "interval", "0s", "delay before each transition"),
-    _option("stonith-max-attempts", "score", "10", "fencing failures after which it is retried once a minute"),
+    Option("start-alone-delay", "interval", "2min", "how long a starting node waits for its peer before it does so"),
+    Option("transition-delay", "interval", "0s", "delay before each transition"),
+    Option("stonith-max-attempts", "score", "10", "fencing failures after which it is retried once a minute"),
     Option(
         "fencing-lease",
         "choice",
@@ -128,13 +124,11 @@ _OF_DAEMONS = (
         ("auto", "no"),
         "no",
     ),
-    _option(
-        "dc-preference", "choice", "majority", "which stack is preferred as DC among equally capable nodes", _MAKES
-    ),
-    _option("enable-acl", "boolean", "false", "whether ACLs are enforced"),
-    _option("load-threshold", "string", "80%", "node load above which actions are throttled"),
-    _option("node-action-limit", "integer", "0", "maximum parallel actions per node; 0 is twice its cores"),
-    _option("cluster-ipc-limit", "integer", "500", "maximum IPC backlog before a client is disconnected"),
+    Option("dc-preference", "choice", "majority", "which stack is preferred as DC among equally capable nodes", _MAKES),
+    Option("enable-acl", "boolean", "false", "whether ACLs are enforced"),
+    Option("load-threshold", "string", "80%", "node load above which actions are throttled"),
+    Option("node-action-limit", "integer", "0", "maximum parallel actions per node; 0 is twice its cores"),
+    Option("cluster-ipc-limit", "integer", "500", "maximum IPC backlog before a client is disconnected"),
 )
 
 # All cluster properties, including those of the controller, fencer and CIB manager.

@@ -1,27 +1,100 @@
-"""Effective agents, attributes, operations and cluster options (docs/protocols/scheduler-model.md 4, 8 and 9)."""
+"""Effective agents, attributes, operations and cluster options (docs/protocols/scheduler-model.md 4, 5, 8 and 9)."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES, ignores_newer_names
 from hashell.model.query.agent import Agent, read_agent
-from hashell.model.query.attribute_sets import SetReader
 from hashell.model.query.attributes import Attributes, Setting, Settings
 from hashell.model.query.operations import inherited_operations
 from hashell.model.query.references import References
 from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import is_true
+from hashell.model.values.scores import score
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.values.dates import DateTime
 
+_FIRST_OPTION_SET = "cib-bootstrap-options"
 _PARENTS = ("group", "clone", "master", "bundle")
 #: XML attributes that identify an element. The scheduler reads any other as a meta attribute.
 _IDENTITY = frozenset({"id", "class", "provider", "type", "template", "description"})
+
+
+class _SetReader:
+    """Reads attribute sets of one kind, such as `meta_attributes`, applying their scores and rules.
+
+    Rules are evaluated against the given time, agent, operation and node attributes.
+    """
+
+    def __init__(
+        self,
+        references: References,
+        tag: str,
+        now: DateTime | None,
+        *,
+        agent: Agent | None = None,
+        operation: tuple[str, int] | None = None,
+        node: Mapping[str, str] | None = None,
+    ) -> None:
+        self._references, self._tag, self._now = references, tag, now
+        self._agent, self._operation, self._node = agent, operation, node
+        self.has_removed = False  #: whether a `#default` value was applied
+
+    def read(self, owners: Iterable[_Element], settings: Settings) -> Settings:
+        """Add the name/value pairs of the given CIB elements to the `settings` dictionary, and return it.
+
+        Values that are already in the dictionary take precedence. Among the elements' attribute sets, a set with a
+        higher score takes precedence. If the scores are equal, the later set wins.
+        """
+        sets = [(block, owner) for owner in owners for block in self._references.children(owner, self._tag)]
+        if len(sets) > 1:
+            sets.reverse()
+            sets.sort(key=lambda each: (each[0].get("id") != _FIRST_OPTION_SET, -score(each[0].get("score"))))
+        for block, owner in sets:
+            rule = next(block.iterchildren("rule"), None)
+            applies = True if rule is None else self._evaluate(rule)
+            if applies is not False:
+                self._add_pairs(block, owner, settings, conditional=applies is None)
+        return settings
+
+    def _add_pairs(self, block: _Element, owner: _Element, settings: Settings, *, conditional: bool) -> None:
+        for element in block.iter("nvpair"):
+            pair = self._references.resolve(element)
+            if pair is None:
+                continue
+            name, value = element.get("name") or pair.get("name"), pair.get("value")
+            if not name or value is None:
+                continue
+            if value.lower() != "#default":
+                settings.setdefault(name, []).append(Setting(value, pair, owner, conditional))
+            elif not conditional:
+                settings.pop(name, None)
+                self.has_removed = True
+
+    def _evaluate(self, element: _Element) -> bool | None:
+        """Return whether a rule is satisfied, or None if that depends on an unknown time or node."""
+        # Most configurations have no rules, and these imports would slow down every command.
+        from hashell.model.values.dates import from_epoch
+        from hashell.model.values.rules import Context, evaluate
+
+        rule = self._references.resolve(element)
+        if rule is None:
+            return False
+        if self._now is None and self._depends_on_time_or_node(rule, ()):
+            return None
+        now = self._now or from_epoch(0)
+        return evaluate(rule, Context(now, node_attrs=self._node, agent=self._agent, operation=self._operation))
+
+    def _depends_on_time_or_node(self, rule: _Element, outer: tuple[_Element, ...]) -> bool:
+        if rule.find("date_expression") is not None or (self._node is None and rule.find("expression") is not None):
+            return True
+        nested = (each for each in self._references.children(rule, "rule") if each not in outer)
+        return any(self._depends_on_time_or_node(each, (*outer, rule)) for each in nested)
 
 
 class CibQuery:
@@ -96,7 +169,7 @@ class CibQuery:
         Values from parent resources and defaults are excluded.
         """
         agent = self.agent(owner) if tag == "meta_attributes" else None
-        return Attributes(SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
+        return Attributes(_SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
 
     def node_attributes(self, name: str) -> dict[str, str]:
         """Return a node's permanent attributes and its `#uname`, with which rules are evaluated for that node."""
@@ -118,7 +191,7 @@ class CibQuery:
 
         `node` holds the attributes of the node for which rules are evaluated.
         """
-        reader = SetReader(self._references, "instance_attributes", self._now, node=node)
+        reader = _SetReader(self._references, "instance_attributes", self._now, node=node)
         settings = reader.read(self._definitions(resource), {})
         for parent in _find_parents(resource):
             reader.read([parent], settings)
@@ -130,7 +203,7 @@ class CibQuery:
 
     def _read_meta(self, resource: _Element) -> Settings:
         definitions = self._definitions(resource)
-        reader = SetReader(self._references, "meta_attributes", self._now, agent=read_agent(definitions[0]))
+        reader = _SetReader(self._references, "meta_attributes", self._now, agent=read_agent(definitions[0]))
         settings = reader.read(definitions, _read_xml_attributes(definitions[0]))
         parents = _find_parents(resource)
         inherited: Settings = {}
@@ -143,7 +216,7 @@ class CibQuery:
 
     def defaults(self, section: str) -> Attributes:
         """Return the values of `rsc_defaults` or `op_defaults` that are not limited to certain agents or operations."""
-        return Attributes(SetReader(self._references, "meta_attributes", self._now).read(self._sections(section), {}))
+        return Attributes(_SetReader(self._references, "meta_attributes", self._now).read(self._sections(section), {}))
 
     def is_stopped(self, resource: _Element) -> bool:
         """Return whether `target-role` stops the resource, or may do so under an unevaluated rule."""
@@ -188,7 +261,7 @@ class CibQuery:
         """
         agent = None if resource is None else self.agent(resource)
         op = None if resource is None else self.find_operation(resource, name, interval)
-        reader = SetReader(self._references, "meta_attributes", self._now, agent=agent, operation=(name, interval))
+        reader = _SetReader(self._references, "meta_attributes", self._now, agent=agent, operation=(name, interval))
         settings: Settings = {}
         if op is not None:
             settings = _read_xml_attributes(op)
@@ -203,7 +276,9 @@ class CibQuery:
         With `newer_names`, a name such as `fencing-enabled` overrides the older one. That is the default, unless the DC
         runs a Pacemaker release that ignores those names.
         """
-        settings = SetReader(self._references, "cluster_property_set", self._now).read(self._sections("crm_config"), {})
+        settings = _SetReader(self._references, "cluster_property_set", self._now).read(
+            self._sections("crm_config"), {}
+        )
         if newer_names is None:
             newer_names = not ignores_newer_names(Attributes(settings).get("dc-version", ""))
         for newer, older in NEWER_NAMES.items():

@@ -9,6 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.cib import patchset
+from hashell.model.cib.document import Rc
 from hashell.model.text.xml_format import compact, parse, pretty
 from tests.model.peertools import missing_tools, run_tool
 from tests.model.randomcib import BASE, mutate
@@ -130,12 +131,12 @@ def versions(source: str, target: str) -> etree._Element:
     ("source", "target", "rc"),
     [
         ("0.5.7", "0.5.8", 0),
-        ("0.5.8", "0.5.9", patchset.DIFF_RESYNC),
-        ("0.6.0", "0.7.0", patchset.DIFF_RESYNC),
-        ("0.5.6", "0.5.7", patchset.OLD_DATA),
-        ("0.4.9", "0.6.0", patchset.OLD_DATA),
-        ("1.0.0", "1.1.0", patchset.DIFF_RESYNC),
-        ("0.5.7", "0.5.7", patchset.OLD_DATA),
+        ("0.5.8", "0.5.9", Rc.DIFF_RESYNC),
+        ("0.6.0", "0.7.0", Rc.DIFF_RESYNC),
+        ("0.5.6", "0.5.7", Rc.OLD_DATA),
+        ("0.4.9", "0.6.0", Rc.OLD_DATA),
+        ("1.0.0", "1.1.0", Rc.DIFF_RESYNC),
+        ("0.5.7", "0.5.7", Rc.OLD_DATA),
     ],
 )
 def test_a_patchset_fits_only_its_source_version(source, target, rc):
@@ -146,14 +147,14 @@ def test_a_patchset_fits_only_its_source_version(source, target, rc):
     ("change", "rc"),
     [
         ('<change operation="delete" path="/cib/nothing"/>', 0),
-        ('<change operation="modify" path="/cib/nothing"/>', patchset.DIFF_FAILED),
-        ('<change operation="modify" path="/cib"/>', patchset.DIFF_FAILED),
-        ('<change operation="create" path="/cib/configuration" position="x"/>', patchset.DIFF_FAILED),
-        ('<change operation="move" path="/cib" position="0"/>', patchset.DIFF_FAILED),
-        ('<change operation="delete" path="/cib"/>', patchset.DIFF_FAILED),
-        ('<change operation="sing" path="/cib/status"/>', patchset.DIFF_FAILED),
-        ('<change operation="move" path="cib/status" position="0"/>', patchset.DIFF_FAILED),
-        ("<change/>", patchset.DIFF_FAILED),
+        ('<change operation="modify" path="/cib/nothing"/>', Rc.DIFF_FAILED),
+        ('<change operation="modify" path="/cib"/>', Rc.DIFF_FAILED),
+        ('<change operation="create" path="/cib/configuration" position="x"/>', Rc.DIFF_FAILED),
+        ('<change operation="move" path="/cib" position="0"/>', Rc.DIFF_FAILED),
+        ('<change operation="delete" path="/cib"/>', Rc.DIFF_FAILED),
+        ('<change operation="sing" path="/cib/status"/>', Rc.DIFF_FAILED),
+        ('<change operation="move" path="cib/status" position="0"/>', Rc.DIFF_FAILED),
+        ("<change/>", Rc.DIFF_FAILED),
     ],
 )
 def test_inapplicable_change_gives_the_expected_return_code(change, rc):
@@ -165,9 +166,9 @@ def test_inapplicable_change_gives_the_expected_return_code(change, rc):
 def test_wrong_digest_and_unknown_format_are_refused():
     patch = versions("0.5.7", "0.5.8")
     patch.set("digest", "0" * 32)
-    assert patchset.apply(resources(""), patch) == patchset.DIFF_FAILED
+    assert patchset.apply(resources(""), patch) == Rc.DIFF_FAILED
     patch.set("format", "1")
-    assert patchset.apply(resources(""), patch) == patchset.UNKNOWN_FORMAT
+    assert patchset.apply(resources(""), patch) == Rc.UNKNOWN_FORMAT
 
 
 def test_only_changes_under_configuration_count_as_configuration_changes():

@@ -71,17 +71,18 @@ class CorosyncEditor(CorosyncText):
     def _put(self, section: Section, key: str, value: str) -> None:
         if key in section.keys:
             number = section.keys[key][1]
-            indent = self.lines[number][: len(self.lines[number]) - len(self.lines[number].lstrip())]
-            self.lines[number] = f"{indent}{key}: {value}"
+            self.lines[number] = f"{self._indent_of(number)}{key}: {value}"
         else:
             self.lines.insert(section.end, f"{self._indent(section)}{key}: {value}")
 
     def _indent(self, section: Section) -> str:
         if section.keys:
-            line = self.lines[next(iter(section.keys.values()))[1]]
-            return line[: len(line) - len(line.lstrip())]
-        line = self.lines[section.start]
-        return line[: len(line) - len(line.lstrip())] + "    "
+            return self._indent_of(next(iter(section.keys.values()))[1])
+        return self._indent_of(section.start) + "    "
+
+    def _indent_of(self, number: int) -> str:
+        line = self.lines[number]
+        return line.removesuffix(line.lstrip())
 
     def drop(self, path: str, index: int = 0) -> None:
         """Remove a key from corosync.conf, if it is present."""
@@ -117,8 +118,7 @@ class CorosyncEditor(CorosyncText):
         if not holders:
             raise change_refused_error(f"corosync.conf has no section '{parent}'")
         holder = holders[0]
-        line = self.lines[holder.start]
-        indent = line[: len(line) - len(line.lstrip())] + "    "
+        indent = self._indent_of(holder.start) + "    "
         body = [f"{indent}    {k}: {v}" for k, v in values.items()]
         self.lines[holder.end : holder.end] = [f"{indent}{name} {{", *body, f"{indent}}}"]
 

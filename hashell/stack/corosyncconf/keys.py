@@ -108,11 +108,10 @@ DEVICE: Mapping[str, KeyRule] = {
     **_strings("model"),
 }
 
-_LOG = _strings(
+LOGGING: Mapping[str, KeyRule] = _strings(
     "timestamp fileline function_name to_stderr to_logfile to_syslog logfile logfile_priority "
     "syslog_facility syslog_priority debug trace blackbox subsys name"
 )
-LOGGING: Mapping[str, KeyRule] = _LOG
 
 SYSTEM: Mapping[str, KeyRule] = {
     "qb_ipc_type": KeyRule(words=("native", "shm", "socket"), error="Invalid system.qb_ipc_type"),

@@ -151,7 +151,7 @@ class _Parser:
             self.conf.values[name] = stored
 
     def unknown(self, name: str, path: str, key: str, line: int) -> None:
-        if (path or key).startswith(FREE_SECTIONS) or path.startswith("quorum.device."):
+        if (path or key).startswith(FREE_SECTIONS):
             return
         if len(self.conf.warnings) >= MAX_ERRORS:
             return

@@ -7,15 +7,19 @@ acting on it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
 from lxml import etree
 
 from hashell.model.cib.document import Rc
 from hashell.model.cib.version import CibVersion
+from hashell.model.cib_requests.xml_operations import find_matching_child, matches_of
+from hashell.model.fencing_lease_policy.unclean_nodes import is_safely_down
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import is_fencing_enabled
 from hashell.model.quorum.witness import WitnessState
-from hashell.stack.cib import admin_epoch, commit_waits, patchset_checks, receipts
+from hashell.stack.cib import admin_epoch, receipts
 from hashell.stack.cib.term_reports import TermReports, may_write_alone
 from hashell.stack.cib.write_quorum import Partition, Verdict, WriteQuorum
 from hashell.stack.effects import Effect, SendPeer, SetTimer
@@ -32,6 +36,8 @@ COMMIT_SECONDS = 25.0
 TICKET_SECONDS = 5.0
 #: The part of either timeout that follows a last query. It allows for settling and the grace period after a stall.
 _LAST_SECONDS = _SETTLE_SECONDS + _GRACE_SECONDS
+
+_TICKETS = "/cib/status/tickets"
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,7 +197,7 @@ class Commits:
         for label, poll in list(self._polls.items()):
             if poll.change is None:
                 continue
-            if poll.change.patch is None or not patchset_checks.is_in_effect(poll.change.patch, cib):
+            if poll.change.patch is None or not _is_in_effect(poll.change.patch, cib):
                 effects += self._finish(label, Rc.OLD_DATA, "")
         return effects + self._repeat_all()
 
@@ -286,11 +292,15 @@ class Commits:
         return []
 
     def _judge_wait(self, tally: WriteQuorum, verdict: Verdict, *, waits_for_all: bool) -> Verdict:
-        """Adapt the verdict on a change to a client that waits for the commit of the whole CIB."""
+        """Adapt the verdict on a change to a client that waits for the commit of the whole CIB.
+
+        Such a client is about to let a replica write, so it needs more than a user's commit: two nodes that are cut
+        apart both have quorum, but only one survives.
+        """
         partition, cib = self.partition, self._get_cib()
         if not partition.is_quorate:
-            return Verdict.COMMITTED if verdict is Verdict.PROVISIONAL and commit_waits.ignores_quorum(cib) else verdict
-        if not partition.has_write_quorum and commit_waits.list_unfenced(cib, partition.members):
+            return Verdict.COMMITTED if verdict is Verdict.PROVISIONAL and _ignores_quorum(cib) else verdict
+        if not partition.has_write_quorum and _list_unfenced(cib, partition.members):
             return Verdict.WAIT
         if verdict is Verdict.PROVISIONAL:  # all other nodes are down, although their membership daemons may run
             return Verdict.COMMITTED
@@ -329,3 +339,50 @@ def _describe_problem(receipt: receipts.Receipt | None, own: receipts.Receipt | 
     if own is not None and receipt.fingerprint != own.fingerprint:
         return "has a different CIB"
     return "" if receipt.is_stored else "still writing"
+
+
+def _list_unfenced(cib: etree._Element, members: Collection[str]) -> list[str]:
+    """Return the cluster nodes outside `members` that may be running resources, unless fencing is disabled."""
+    states = (state for state in cib.iterfind("status/node_state[@expected]") if state.get("remote_node") is None)
+    lost = [
+        state.get("uname", "") for state in states if state.get("uname") not in members and not is_safely_down(state)
+    ]
+    return lost if lost and is_fencing_enabled(CibQuery(cib)) else []
+
+
+def _ignores_quorum(cib: etree._Element) -> bool:
+    """Return whether the user lets a partition without quorum promote replicas."""
+    return CibQuery(cib).option("no-quorum-policy").lower() == "ignore"
+
+
+def _is_in_effect(patch: etree._Element, cib: etree._Element) -> bool:
+    """Whether `cib` has all changes that the patchset made to the configuration and the tickets."""
+    return all(
+        _has_change(cib, change)
+        for change in patch.iterchildren("change")
+        if change.get("path", "").startswith("/cib/configuration") or _is_ticket_change(change)
+    )
+
+
+def _is_ticket_change(change: etree._Element) -> bool:
+    return change.get("path", "").startswith(_TICKETS) or change.find("tickets") is not None
+
+
+def _has_change(cib: etree._Element, change: etree._Element) -> bool:
+    target = next(iter(matches_of(cib, change.get("path", ""))), None)
+    operation = change.get("operation")
+    if target is None or operation == "delete":
+        return target is None and operation == "delete"
+    if operation == "create":
+        return _has_children(target, change)
+    if operation == "move":
+        return str(len(list(target.itersiblings(preceding=True)))) == change.get("position")
+    return all(target.get(each.get("name", "")) == each.get("value") for each in change.iterfind("change-list/*"))
+
+
+def _has_children(parent: etree._Element, wanted: etree._Element) -> bool:
+    for child in wanted.iterchildren(etree.Element):
+        found = find_matching_child(parent, child)
+        if found is None or not set(child.items()) <= set(found.items()) or not _has_children(found, child):
+            return False
+    return True

@@ -7,7 +7,7 @@ import pytest
 from hashell.model.events import EventId
 from hashell.model.operation.duplicates import read_duplicates
 from hashell.model.result_codes import OcfCode
-from hashell.stack.crmd.scheduler_client import duplicates
+from hashell.stack.crmd.scheduler_client import passes
 from tests.simulation.judge import Violation
 from tests.simulation.session import Session
 from tests.simulation.sites import COLD, GUEST, add_guest
@@ -87,7 +87,7 @@ def test_service_that_was_moved_by_hand_during_maintenance_is_not_recorded():
 
 def test_missing_record_is_noticed(monkeypatch):
     incident = Incident(start(COLD))
-    monkeypatch.setattr(duplicates, "find_duplicates", lambda *_: ())
+    monkeypatch.setattr(passes, "find_duplicates", lambda *_: ())
     with pytest.raises(Violation, match="not recorded"):
         start_twice(incident)
 

@@ -5,21 +5,21 @@ See docs/protocols/daemons.md 3.3 (elections), 3.5 (departures) and 1.5 (process
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 from lxml import etree
 
 from hashell.model.cib.alerts import NODE, AlertEvent
 from hashell.model.cib.feature_set import PURGED_BY_ATTRD, is_feature_set_at_least
+from hashell.model.cib.version import compare_feature_sets
 from hashell.model.events import EventId
 from hashell.model.faults import Fault, FaultId
 from hashell.model.values.scores import INFINITY
-from hashell.stack.crmd.compat import election_priority
 from hashell.stack.crmd.context import Context, can_join_dc
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.graph.transition import Completion
 from hashell.stack.crmd.join.dc_side import DcJoin
-from hashell.stack.crmd.membership.peers import OURS, JoinPhase, Peer, set_phase
+from hashell.stack.crmd.membership.peers import OURS, THEIRS, JoinPhase, Peer, set_phase
 from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.scheduler_client.invocation import QUORUM_TIMER
 from hashell.stack.crmd.state_tables import State
@@ -31,6 +31,9 @@ _QUORUM_SETTLES = 5.0
 _NO_VOTE_STATES = frozenset({State.STA, State.REC, State.STO, State.TER})
 #: Node id and name.
 Member = tuple[int, str]
+
+# More CPU seconds than any real controller has used.
+_SENIOR = 1_000_000_000
 
 
 class Membership:
@@ -180,7 +183,7 @@ class Membership:
     def _age(self) -> Age:
         # After a merge, a peer's messages can start an election before the quorum service lists it as a member.
         others = [peer for peer in self.ctx.peers.all() if peer.online and peer.name != self.ctx.name]
-        return election_priority.compute_election_age(
+        return compute_election_age(
             self._cpu(),
             self.ctx.cluster_feature_set,
             others,
@@ -310,3 +313,31 @@ class Membership:
             self.te.fencing_hold.stop()
             self.te.replicas.handle_quorum_loss()
             self.te.restart("Quorum lost")
+
+
+def compute_election_age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
+    """Return the CPU time to report in a DC election, adjusted so that hashell or Pacemaker wins.
+
+    Among controllers with the same feature set, the one that has used the most CPU time wins. With the real value,
+    `cpu`, a hashell controller would always win, because Python uses more CPU time.
+
+    The `dc-preference` option (`preference`) selects the implementation to favour. If it names neither, the one with
+    more active nodes is favoured. A tie goes to `last`, the previous DC's implementation, if there was one. During a
+    rolling migration, the DC role then passes from one implementation to the other only once.
+
+    `others` are the other online nodes. Pacemaker nodes count only if they have the cluster's CRM feature set, `kept`.
+    """
+    ours, theirs = 1, 0
+    for peer in others:
+        if peer.make == OURS:
+            ours += 1
+        elif peer.make and compare_feature_sets(peer.feature_set, kept) == 0:
+            theirs += 1
+    if not theirs:
+        return cpu
+    wanted = preference
+    if wanted not in (OURS, THEIRS):
+        wanted = last if ours == theirs else OURS if ours > theirs else THEIRS
+    if not wanted:
+        return cpu
+    return (cpu[0] + _SENIOR, cpu[1]) if wanted == OURS else (0, 0)

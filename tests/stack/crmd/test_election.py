@@ -5,9 +5,14 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.cib.version import FEATURE_SET
+from hashell.stack.crmd.election import compute_election_age
+from hashell.stack.crmd.membership.peers import OURS, THEIRS, Peer
 from hashell.stack.effects import SendPeer
 from hashell.stack.wire.pacemaker.envelope import Envelope
 from tests.simulation.perfect import PerfectWorld
+
+CPU = (12, 345)
+SENIOR, JUNIOR = (1_000_000_012, 345), (0, 0)
 
 
 def test_a_vote_that_is_read_before_the_ring_names_its_sender_counts() -> None:
@@ -78,3 +83,33 @@ def test_loss_read_after_a_pause_deletes_no_attributes_of_a_returned_node(is_bac
     path = "//node_state[@uname='n3']/transient_attributes"
     deleted = [asked for _, asked in world.requests if asked.op == "cib_delete" and asked.section == path]
     assert bool(deleted) != is_back
+
+
+def others(*makes: str, feature_set: str = "3.20.0") -> list[Peer]:
+    return [Peer(f"n{number}", number, make=make, feature_set=feature_set) for number, make in enumerate(makes, 2)]
+
+
+@pytest.mark.parametrize(
+    ("makes", "last", "preference", "told"),
+    [
+        ((OURS, OURS), "", "majority", CPU),
+        ((OURS, THEIRS), "", "majority", SENIOR),
+        ((THEIRS, THEIRS), OURS, "majority", JUNIOR),
+        ((THEIRS,), OURS, "majority", SENIOR),
+        ((THEIRS,), THEIRS, "majority", JUNIOR),
+        ((THEIRS,), "", "majority", CPU),
+        ((THEIRS, THEIRS), "", OURS, SENIOR),
+        ((OURS, THEIRS), "", THEIRS, JUNIOR),
+        ((OURS, ""), "", "majority", CPU),  # who was not heard yet counts for nobody
+    ],
+)
+def test_election_age_follows_the_majority_and_the_preference(
+    makes: tuple[str, ...], last: str, preference: str, told: tuple[int, int]
+) -> None:
+    assert compute_election_age(CPU, "3.20.0", others(*makes), last, preference) == told
+
+
+def test_only_nodes_with_the_same_feature_set_affect_the_age() -> None:
+    """For other nodes, the feature set decides the election."""
+    assert compute_election_age(CPU, "3.16.1", others(THEIRS, THEIRS), "", "majority") == CPU
+    assert compute_election_age(CPU, "3.16.1", others(THEIRS, THEIRS, feature_set="3.16.1"), "", "majority") == JUNIOR

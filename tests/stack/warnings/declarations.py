@@ -143,8 +143,10 @@ DECLARATIONS: dict[str, dict[str, Status | Health | FaultId | LogOnly]] = {
     },
     "crmd/remote/executor.py": {"the remote node is not connected": FAILED},
     "crmd/remote/manager.py": {"probing its resources again": REPAIRED},
-    "crmd/scheduler_client/passes.py": {"clearing the shutdown attribute": REPAIRED},
-    "crmd/scheduler_client/duplicates.py": {"is active on several": Status("failure_messages.describe_duplicate")},
+    "crmd/scheduler_client/passes.py": {
+        "clearing the shutdown attribute": REPAIRED,
+        "is active on several": Status("failure_messages.describe_duplicate"),
+    },
     "crmd/state_machine.py": {"exiting after an error": EXITS, "exiting while resources": PENDING},
     "crmd/transition/engine.py": {"actions that cannot start": NOT_RUNNING, "timed out waiting": FAILED},
     "crmd/transition/replica_keeper.py": {"is not current": Status("failure_messages.describe_duplicate")},

@@ -5,24 +5,67 @@ See docs/protocols/daemons.md 3.9. Results arrive in CIB diffs or directly from 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from lxml import etree
 
 from hashell.model.operation import TransitionKey, effective_rc
 from hashell.model.operation.history import FAILOVER_PLAN_UUID
 from hashell.model.operation.unfinished import AT_JOIN
 from hashell.model.result_codes import ExecStatus, OcfCode
+from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
+from hashell.model.wait_reasons import Expiry, Wait, WaitReason
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.node_executor import DIRECT, NOT_YET
-from hashell.stack.crmd.graph.transition import Action, Completion
+from hashell.stack.crmd.graph.transition import Action, Completion, Transition
 from hashell.stack.crmd.transition.abort_detection import AbortReason, Finding, Removed, Result
 from hashell.stack.crmd.transition.engine import TransitionEngine
-from hashell.stack.crmd.transition.refusals import Refusals
 from hashell.stack.wire.pacemaker.envelope import payload
 
 # Probe results that determine the resource's state.
 _FOUND = frozenset({OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED})
+
+#: Seconds after which repeated refusals are reported as a problem.
+_REFUSAL_TIMEOUT = 15.0
+
+
+class Refusals:
+    """The actions that nodes have refused and that the DC still needs. Times are monotonic seconds.
+
+    A refusal is normal around a join, and is not recorded in the CIB. The DC repeats the action, so a node that never
+    accepts it would otherwise look healthy. This relies only on the refusal, which every release and Pacemaker send.
+    """
+
+    def __init__(self) -> None:
+        self._refused: dict[tuple[str, str], tuple[float, str]] = {}  # by node and key: first refusal and resource
+
+    def record(self, action: Action, now: float, *, is_refused: bool) -> None:
+        """Record a node's answer to an action."""
+        if is_refused:
+            self._refused.setdefault((action.node, action.key), (now, base_name(action.resource_id)))
+        else:
+            self._refused.pop((action.node, action.key), None)
+
+    def forget_unneeded(self, graph: Transition) -> None:
+        """Forget the actions that a new transition does not repeat."""
+        if self._refused:
+            needed = {(action.node, action.key) for action in graph.actions.values()}
+            self._refused = {key: entry for key, entry in self._refused.items() if key in needed}
+
+    def clear(self) -> None:
+        self._refused.clear()
+
+    def list_waits(self, now: float) -> Iterator[Wait]:
+        """Yield one wait per refusing node, which names the action that it has refused for longest."""
+        for node in dict.fromkeys(node for node, _ in self._refused):
+            entries = [(since, key, id) for (name, key), (since, id) in self._refused.items() if name == node]
+            since, key, _ = min(entries)
+            resources = tuple(sorted({id for _, _, id in entries}))
+            yield Wait(
+                WaitReason.REFUSAL, Expiry.ALERT, now - since, since + _REFUSAL_TIMEOUT - now, (node,), key, resources
+            )
 
 
 class Results:

@@ -16,26 +16,32 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import Generic, TypeVar
 
+from lxml import etree
+
 from hashell.model.operation import OperationResult
+from hashell.model.query import CibQuery
 from hashell.model.text.control_characters import strip_controls
+from hashell.model.values.ids import base_name
+from hashell.model.values.scalars import boolean, is_true
 from hashell.ra import daemon_search
 from hashell.ra.address_removals import AddressRemovals
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.daemon_search import Daemon, DaemonRecords
 from hashell.ra.dbus_client import BusError, BusLost
-from hashell.ra.registry import AgentRegistry
+from hashell.ra.registry import AGENT_WORKING_DIRECTORY, AgentRegistry
 from hashell.ra.service import ServiceClass
 from hashell.ra.stonith import StonithClass
+from hashell.ra.subprocess_runner import RunningProcess
 from hashell.ra.systemd import SystemdClass
 from hashell.ra.virtual_ip.dispatcher import find_target
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.lrmd.event_policy import fetch_policy, is_host_stopping
 from hashell.stack.lrmd.operation import MONITORS, PASSIVE_ACTIONS, is_running
 from hashell.stack.process_setup import start_worker_pool
-from hashell.stack.wire.cib.client import CibError
+from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.system.linuxcalls import open_process
 
 #: Seconds from an event to its report. In this time, init reaps the daemon, and a restart creates the new one.
@@ -50,6 +56,11 @@ _ACTIONS_KEPT = 4
 _PIDFD_SHARE = 0.25
 
 T = TypeVar("T")
+
+_SYSTEMD_MARKER = Path("/run/systemd/system")
+_SYSTEMCTL_SECONDS = 1.0
+
+
 log = logging.getLogger(__name__)
 
 
@@ -246,3 +257,59 @@ class FailureWatch:
                 loop.remove_reader(handle)
                 os.close(handle)
             self._pidfds -= len(handles)
+
+
+class EventPolicy:
+    """Whether an event may bring a monitor forward. A setting that depends on a rule counts as being against.
+
+    The configuration is read when an event occurs. An operation's parameters would not do: they lack the meta
+    attributes, and the monitor of an unmanaged resource keeps running without being requested again.
+    """
+
+    def __init__(self, configuration: etree._Element) -> None:
+        self._query = CibQuery(configuration)
+        self._primitives = {element.get("id"): element for element in self._query.primitives()}
+        self._bundles = configuration.findall("resources/bundle")
+        self._nodes = {node.get("uname", "").lower(): node for node in configuration.iterfind("nodes/node")}
+
+    def find_objection(self, resource: str, node: str) -> str:
+        """Return why events must not bring the monitor of a resource on a node forward, or "" if they may."""
+        element = self._find_resource(base_name(resource))
+        if element is None:
+            return "the resource is not in the configuration"
+        meta = self._query.meta(element)
+        maintenance = [*self._query.options().possible("maintenance-mode"), *meta.possible("maintenance")]
+        if (entry := self._nodes.get(node.lower())) is not None:
+            maintenance += self._query.attributes(entry, "instance_attributes").possible("maintenance")
+        if any(map(is_true, maintenance)):
+            return "the resource is in maintenance"
+        if any(value.lower() != "default" and not is_true(value) for value in meta.possible("is-managed")):
+            return "the resource is unmanaged"
+        if False in map(boolean, meta.possible("monitor-on-event")):
+            return "monitor-on-event is false"
+        return ""
+
+    def _find_resource(self, name: str) -> etree._Element | None:
+        """Return a primitive, or the bundle that has a container or an address of this name."""
+        bundles = (bundle for bundle in self._bundles if name.startswith(f"{bundle.get('id')}-"))
+        return self._primitives.get(name, next(bundles, None))
+
+
+async def fetch_policy(settings: NodeSettings) -> EventPolicy:
+    """Read the policy from the CIB manager, or its proxy on a remote node. Raises OSError and CibError."""
+    client = CibClient(settings, "lrmd", rw=False)
+    try:
+        await client.connect()
+        return EventPolicy(await client.query("configuration"))
+    finally:
+        await client.close()
+
+
+async def is_host_stopping() -> bool:
+    """Return whether systemd is shutting the host down, which can kill a daemon before the cluster stops it."""
+    with contextlib.suppress(OSError):
+        if _SYSTEMD_MARKER.exists():
+            argv = ["systemctl", "is-system-running"]
+            process = await RunningProcess.begin(argv, env=os.environ, cwd=AGENT_WORKING_DIRECTORY)
+            return (await process.wait(_SYSTEMCTL_SECONDS)).stdout.strip() == "stopping"
+    return False

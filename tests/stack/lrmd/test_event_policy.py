@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.text.xml_format import parse
-from hashell.stack.lrmd.event_policy import EventPolicy
+from hashell.stack.lrmd.failure_watch import EventPolicy
 
 CONFIGURATION = """<configuration>
 <crm_config><cluster_property_set id="options">{cluster}</cluster_property_set></crm_config>

@@ -18,7 +18,7 @@ from hashell.ra.agent_types import AgentId
 from hashell.ra.daemon_search import read_process
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd import failure_watch
-from hashell.stack.lrmd.event_policy import EventPolicy
+from hashell.stack.lrmd.failure_watch import EventPolicy
 from tests.stack.lrmd.daemon_bench import Bench, serving
 from tests.support.patience import until
 

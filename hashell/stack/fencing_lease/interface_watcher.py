@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from ipaddress import ip_address
@@ -21,7 +21,6 @@ from pathlib import Path
 from hashell.ra.virtual_ip.announcer import Announcer
 from hashell.ra.virtual_ip.netlink import Netlink, NetworkInterface
 from hashell.stack.background_tasks import BackgroundTasks
-from hashell.stack.fencing_lease.address_tracker import AddressTracker
 from hashell.stack.fencing_lease.lease_guard import adopt, unblock
 from hashell.stack.fencing_lease.network_interfaces import (
     EgressInterface,
@@ -32,10 +31,11 @@ from hashell.stack.fencing_lease.network_interfaces import (
     watch_interfaces,
     watch_queues,
 )
-from hashell.stack.fencing_lease.packet_filter import HOME, Filter, address_key
+from hashell.stack.fencing_lease.packet_filter import HOME, Filter, address_from_key, address_key
 
 # Seconds until a failed attachment is retried. Meanwhile the node has no lease.
 RETRY_SECONDS = 1.0
+
 
 log = logging.getLogger(__name__)
 
@@ -246,3 +246,70 @@ class DuplicateAddresses:
             if address not in both:
                 self._filter.drop_address(address)
         self.addresses = tuple(address for address in both if self._filter.hide_address(address))
+
+
+class AddressTracker:
+    """Updates the fencing lease's packet filter as IP addresses are added to or removed from this host.
+
+    Pacemaker running on hashell's membership daemon does not report that it has started a virtual IP. The kernel's
+    netlink event for the new address therefore counts as the start. The address is blocked until that event is
+    processed, so a late event is safe. Other stopped addresses stay blocked until the cluster starts them or an
+    administrator assigns them.
+
+    `present` lists the host's current addresses. `news` lists unprocessed netlink events, as (address, was added),
+    whose effects are already included in `present`. The tracker starts from the state before those events, so pass them
+    to its `heard` method afterwards.
+
+    All methods except `has` may raise OSError.
+    """
+
+    def __init__(self, found: Filter, present: Iterable[str], news: Sequence[tuple[str, bool]] = ()) -> None:
+        self._filter = found
+        self._listed: dict[bytes, str] = {}
+        first = {address_key(address): came for address, came in reversed(news)}
+        here = {address_key(address) for address in present} | first.keys()
+        # Addresses that predate the events may have been taken over elsewhere, so they are never unblocked here.
+        self._here = {key for key in here if not first.get(key, False)}
+
+    def has(self, address: str) -> bool:
+        """Return whether the address is assigned to an interface."""
+        return address_key(address) in self._here
+
+    def look(self) -> None:
+        """Resynchronize the fencing lease's packet filter with this host's IP addresses after lost netlink events."""
+        present = {address_key(address) for address in list_addresses()}
+        self.heard([(address_from_key(key), key in present) for key in present ^ self._here])
+
+    def follow(self, addresses: Collection[str]) -> None:
+        """Set the virtual IPs that the fencing lease must protect although hashell's executor does not start them.
+
+        A newly listed address is blocked until it appears on a local interface. Invalid addresses are ignored.
+        """
+        listed = {}
+        for address in addresses:
+            try:
+                listed[address_key(address)] = address
+            except ValueError:
+                continue
+        if listed.keys() == self._listed.keys():
+            return
+        for key in self._listed.keys() - listed.keys():
+            self._filter.drop_address(self._listed[key])
+        for key in listed.keys() - self._listed.keys():
+            if key not in self._here:
+                self._filter.block_address(listed[key])
+            elif not self._filter.knows(listed[key]):
+                self._filter.put_address(listed[key])
+        self._listed = listed
+
+    def heard(self, news: Iterable[tuple[str, bool]]) -> None:
+        """Update the lease filter for IP addresses that were added to or removed from this host's interfaces."""
+        for address, came in news:
+            key = address_key(address)
+            if came == (key in self._here):
+                continue
+            self._here ^= {key}
+            if key in self._listed:
+                (self._filter.put_address if came else self._filter.block_address)(address)
+            elif came and self._filter.is_blocked(address):
+                self._filter.drop_address(address)

@@ -61,11 +61,11 @@ class Context:
     that other programs read; never use it to measure durations.
     """
 
-    def __init__(self, node_id: int, name: str, feature_set: str = FEATURE_SET) -> None:
+    def __init__(self, node_id: int, name: str) -> None:
         self.node_id = node_id
         self.name = name
-        self.feature_set = feature_set
-        self.cluster_feature_set = feature_set  # limited by the oldest node
+        self.feature_set = FEATURE_SET
+        self.cluster_feature_set = FEATURE_SET  # limited by the oldest node
         self.dc_implementation = ""  # of the last DC: hashell or Pacemaker
         self.now = self.epoch = 0.0
         self.mark = ""  # distinguishes this process from the node's earlier controllers
@@ -201,9 +201,8 @@ class Context:
         done: CibCallback | None = None,
         *,
         host: str | None = None,
-        user: str = "hacluster",
     ) -> int:
-        """Send a CIB request on behalf of `user`, and return its call id.
+        """Send a CIB request as the user `hacluster`, and return its call id.
 
         The callback `done(rc, output)` runs later, when the reply arrives. It is never called if `options` includes
         DISCARD_REPLY.
@@ -217,7 +216,7 @@ class Context:
             self._deadlines[self._call_id] = self.now + self.loss_detection + max(15.0, 10.0 * len(self.peers.active()))
             if len(self.pending_cib) == 1:
                 self.emit(SetTimer(CIB_TIMER, _CIB_CHECK))
-        self.emit(AskCib(self._call_id, op, section, element, options, host, user))
+        self.emit(AskCib(self._call_id, op, section, element, options, host, "hacluster"))
         return self._call_id
 
     def await_commit(self, done: CibCallback) -> None:

@@ -396,17 +396,17 @@ class EmbeddedCluster:
         output = errors.decode(errors="replace").strip().removeprefix("hashelld: ").removeprefix("error: ")
         return process.returncode or 0, output
 
-    async def stop_node(self, name: str, seconds: float = _STOP_SECONDS) -> None:
-        """Stop a node gracefully, moving its resources away. Kill it after `seconds`."""
+    async def stop_node(self, name: str) -> None:
+        """Stop a node gracefully, moving its resources away. Kill it if that times out."""
         if name in self.remotes.names:
-            await self.remotes.stop(name, seconds)
+            await self.remotes.stop(name, _STOP_SECONDS)
             return
         pid = running_pid(self.node_settings(name))
         if pid:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGTERM)
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(seconds):
+                async with asyncio.timeout(_STOP_SECONDS):
                     while self.node_running(name):
                         await asyncio.sleep(_POLL_SECONDS)
         await self.kill_node(name)

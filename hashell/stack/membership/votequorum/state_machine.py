@@ -55,14 +55,13 @@ class VoteQuorum:
         send: Callable[[bytes], None],
         verdict: Callable[[bool], None],
         witness: Witness,
-        publish: Callable[[str, int], None] | None = None,
     ) -> None:
         self.out = out
         self.send = send
         self.verdict = verdict
         self._witness = witness
         witness.on_change = lambda: self._recalculate(False, False)
-        self.publish = publish or (lambda key, value: None)
+        self.publish: Callable[[str, int], None] = lambda key, value: None
         self.config = config
         self.us = VoteNode(config.node_id, config.votes, config.expected, Flag.FIRST)
         self.nodes: dict[int, VoteNode] = {config.node_id: self.us}

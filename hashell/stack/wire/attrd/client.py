@@ -64,8 +64,6 @@ class AttrdClient:
         set_id: str | None = None,
         private: bool = False,
         remote: bool = False,
-        node_id: str | None = None,
-        user: str | None = None,
         pattern: bool = False,
         sync: str | None = None,
     ) -> None:
@@ -88,26 +86,19 @@ class AttrdClient:
                 attr_dampening=dampen,
                 attr_set=set_id,
                 attr_host=node,
-                attr_host_id=node_id,
                 attr_is_remote="1" if remote else "0",
                 attr_is_private="1" if private else "0",
-                attr_user=user,
                 attr_sync_point=sync,
             )
         )
 
     async def update_together(
-        self,
-        values: Sequence[tuple[str, str | None]],
-        node: str | None = None,
-        *,
-        set_type: str = "instance_attributes",
-        remote: bool = False,
+        self, values: Sequence[tuple[str, str | None]], node: str | None = None, *, remote: bool = False
     ) -> None:
         """Set several attributes of one node in one message, so that no reader sees one without the others."""
         element = request("update", self.name)
         for name, value in values:
-            part = etree.SubElement(element, "op", task="update", attr_name=name, attr_set_type=set_type)
+            part = etree.SubElement(element, "op", task="update", attr_name=name, attr_set_type="instance_attributes")
             is_remote = "1" if remote else "0"
             set_all(part, {"attr_value": value, "attr_host": node, "attr_is_remote": is_remote, "attr_is_private": "0"})
         await self._request_with_ack(element)

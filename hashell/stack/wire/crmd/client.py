@@ -74,11 +74,8 @@ class CrmdClient:
     in seconds). Requests for a remote node go to its `router`, the cluster node that hosts its connection.
     """
 
-    def __init__(
-        self, settings: NodeSettings, *, name: str = "hashell", on_lost: Callable[[], None] | None = None
-    ) -> None:
+    def __init__(self, settings: NodeSettings, *, name: str = "hashell") -> None:
         self._name = name
-        self._on_lost = on_lost
         self._counter = itertools.count()
         self._waiting: list[tuple[str, _Match, asyncio.Future[etree._Element]]] = []
         self._ipc = PacemakerClient(settings, "crmd", on_event=self._event, on_lost=self._lost)
@@ -224,8 +221,6 @@ class CrmdClient:
         for *_, future in self._waiting:
             if not future.done():
                 future.set_exception(IpcError(errno.ENOTCONN, "lost the connection to the controller"))
-        if self._on_lost:
-            self._on_lost()
 
 
 def _ack_matcher(resource: str) -> _Match:

@@ -63,9 +63,9 @@ class ExecutorCalls:
             raise
         return read_agent(answer)
 
-    async def register(self, resource: str, agent: AgentId, *, options: int = DROP_RECURRING) -> None:
+    async def register(self, resource: str, agent: AgentId) -> None:
         """Register a resource. Repeating a registration is not an error."""
-        request, data = command("lrmd_rsc_register", options, "lrmd_rsc", lrmd_rsc_id=resource)
+        request, data = command("lrmd_rsc_register", DROP_RECURRING, "lrmd_rsc", lrmd_rsc_id=resource)
         describe_agent(data, agent)
         await self._ask(request, f"registration of {resource}")
 
@@ -85,9 +85,9 @@ class ExecutorCalls:
                 raise
         return True
 
-    async def exec(self, op: Operation, *, options: int = NOTIFY_CHANGES_ONLY) -> int:
+    async def exec(self, op: Operation) -> int:
         """Queue an operation and return the call id that will identify its result."""
-        answer = await self._ask(exec_request(op, options), f"{op.action} of {op.resource}")
+        answer = await self._ask(exec_request(op, NOTIFY_CHANGES_ONLY), f"{op.action} of {op.resource}")
         return integer_of(answer, "lrmd_rc")
 
     async def cancel(self, resource: str, action: str, interval_ms: int) -> bool:
@@ -151,7 +151,6 @@ class LrmdClient(ExecutorCalls):
         self._ipc = PacemakerClient(settings, "lrmd", on_event=self._event, on_lost=on_lost)
         self._metadata = PacemakerClient(settings, "lrmd")
         self._metadata_connecting = asyncio.Lock()
-        self.node_start_state = ""  # the start state that the executor reports: standby or online
 
     @property
     def connected(self) -> bool:
@@ -163,7 +162,6 @@ class LrmdClient(ExecutorCalls):
         answer = await self.request(registration(self._name))
         if integer_of(answer, "lrmd_rc"):
             raise LrmdError("cannot register with the executor", integer_of(answer, "lrmd_rc"))
-        self.node_start_state = answer.get("node_start_state") or ""
 
     async def close(self) -> None:
         await self._ipc.close()

@@ -12,7 +12,7 @@ from hashell.model.values.scalars import integer, integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.crmd.connections.request_queue import CLIENT_NAME
 from hashell.stack.effects import AskCib
-from hashell.stack.wire.cib.messages import LEFT, command, subscription
+from hashell.stack.wire.cib.messages import LEFT, command, output_of, subscription
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 
@@ -72,9 +72,7 @@ class CibConnection:
             self._on_change(element)
             return
         if element.tag == "cib-reply" or element.get("cib_callid"):
-            data = element.find("cib_calldata")
-            output = data[0] if data is not None and len(data) else None
-            self._on_reply(integer_of(element, "cib_callid"), integer_of(element, "cib_rc"), output)
+            self._on_reply(integer_of(element, "cib_callid"), integer_of(element, "cib_rc"), output_of(element))
 
     async def close(self) -> None:
         await self._ipc.close()

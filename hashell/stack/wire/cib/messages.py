@@ -45,7 +45,6 @@ _COPIED = (
     "cib_op",
     "cib_isreplyto",
     "cib_section",
-    "cib_host",
     "cib_rc",
     "cib_delegated_from",
     "cib_update",
@@ -66,6 +65,12 @@ def attach_calldata(parent: etree._Element, data: etree._Element | None) -> etre
     if data is not None:
         etree.SubElement(parent, "cib_calldata").append(data)
     return parent
+
+
+def _copy_attributes(source: etree._Element, target: etree._Element, names: Sequence[str]) -> None:
+    for name in names:
+        if (value := source.get(name)) is not None:
+            target.set(name, value)
 
 
 def output_of(message: etree._Element) -> etree._Element | None:
@@ -146,10 +151,7 @@ def reply(request: etree._Element, rc: int, output: etree._Element | None) -> et
     If the reply goes to another node, the caller must add the `cib_isreplyto` attribute.
     """
     element = etree.Element("cib-reply", t="cib")
-    for name in ("cib_op", "cib_callid", "cib_clientid", HIDDEN):
-        value = request.get(name)
-        if value is not None:
-            element.set(name, value)
+    _copy_attributes(request, element, ("cib_op", "cib_callid", "cib_clientid", HIDDEN))
     element.set("cib_callopt", request.get("cib_callopt", "0"))
     element.set("cib_rc", str(int(rc)))
     return attach_calldata(element, output)
@@ -158,10 +160,7 @@ def reply(request: etree._Element, rc: int, output: etree._Element | None) -> et
 def notification(request: etree._Element, rc: int, patch: etree._Element) -> etree._Element:
     """Build the `cib_diff_notify` event for a request that changed the CIB or tried to."""
     element = etree.Element("notify", t="cib_notify", subt="cib_diff_notify")
-    for name in _NOTIFIED:
-        value = request.get(name)
-        if value is not None:
-            element.set(name, value)
+    _copy_attributes(request, element, _NOTIFIED)
     element.set("cib_rc", str(int(rc)))
     etree.SubElement(element, "cib_update_result").append(patch)
     return element
@@ -202,10 +201,7 @@ def with_version(element: etree._Element, version: CibVersion) -> etree._Element
 def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> etree._Element:
     """Build the reply to a sync request: the whole CIB as a `cib_replace` that keeps its version numbers."""
     element = etree.Element("copy")
-    for name in _COPIED:
-        value = request.get(name)
-        if value is not None and name != "cib_host":
-            element.set(name, value)
+    _copy_attributes(request, element, _COPIED)
     for name, value in (
         ("t", "cib"),
         ("cib_op", "cib_replace"),
@@ -301,10 +297,7 @@ def upgrade_command(request: etree._Element, origin: str) -> etree._Element:
     """
     element = etree.Element("cib_process_upgrade_server", t="cib", cib_op="cib_upgrade")
     element.set("cib_delegated_from", origin)
-    for name in ("cib_clientid", "cib_callopt", "cib_callid"):
-        value = request.get(name)
-        if value is not None:
-            element.set(name, value)
+    _copy_attributes(request, element, ("cib_clientid", "cib_callopt", "cib_callid"))
     return element
 
 

@@ -11,8 +11,8 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption, find_section, section_path
 from hashell.model.cib.feature_set import TRANSACTIONS, effective_feature_set, is_feature_set_at_least
-from hashell.model.cib.version import counter
 from hashell.model.cib_requests.xml_operations import find_by_tag_and_id
+from hashell.stack.cib.clients import read_options
 
 
 def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
@@ -22,7 +22,7 @@ def wrap_in_section(cib: etree._Element, request: etree._Element) -> None:
     unchanged if the cluster's feature set rules out such peers.
     """
     section = request.get("cib_section", "")
-    options = CallOption(counter(request, "cib_callopt") & 0x7FFFFFFF)
+    options = read_options(request)
     creates = request.get("cib_op") == "cib_modify" and CallOption.CAN_CREATE in options
     payload = next(request.iterfind("cib_calldata/*"), None)
     if not creates or payload is None or CallOption.XPATH in options or payload.tag in (section, "cib"):

@@ -251,7 +251,7 @@ class CibCore:
                 return self._clients.answer(element, Rc.EACCES, None)
             term = CibVersion.of(self.document).admin_epoch
             return self._durability.commits.hold(HeldChange(messages.reply(element, Rc.OK, None), None, term))
-        rc, output, effects = self._read(element, now)
+        rc, output, effects = self._read(element)
         return effects + self._clients.answer(element, rc, output)
 
     # -- peers -----------------------------------------------------------------------------------------------
@@ -347,7 +347,7 @@ class CibCore:
             return [self._sync.transfers.begin(element, delegated or sender, to)]
         if kind.modifies:
             return self._modify(element, ours, now)
-        rc, output, effects = self._read(element, now)
+        rc, output, effects = self._read(element)
         if ours:
             return effects + self._clients.answer(element, rc, output)
         if host is not None or op == "ping":
@@ -388,7 +388,7 @@ class CibCore:
 
     # -- operations ------------------------------------------------------------------------------------------
 
-    def _read(self, element: etree._Element, now: float) -> tuple[int, etree._Element | None, list[Effect]]:
+    def _read(self, element: etree._Element) -> tuple[int, etree._Element | None, list[Effect]]:
         """Execute a request that does not modify the CIB, such as a query or a ping.
 
         Return the result code, any XML output, and the follow-up actions for the daemon to perform.

@@ -14,9 +14,8 @@ from hashell.ra.registry import AgentRegistry
 from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings
 from hashell.stack.effects import RunAgent
-from hashell.stack.lrmd.agent_log import MAX_LINE_LENGTH, MAX_LINES, PERIOD, AgentLog
 from hashell.stack.lrmd.failure_watch import FailureWatch
-from hashell.stack.lrmd.running_agents import AgentRuns
+from hashell.stack.lrmd.running_agents import MAX_LINE_LENGTH, MAX_LINES, PERIOD, AgentLog, AgentRuns
 from tests.ra.secret_files import keep
 
 AGENT = AgentId("ocf", "test", "noisy")

@@ -164,21 +164,13 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
         )
     contact = ssh_keys.reach(progress, contact, terminal=options.terminal)
     text = _cluster_of(contact, options.name)
-    require_supported([contact], partial(fetch_cib, contact))
+    _check_peers([contact], contact, options)
     _check_own_state(text, contact)
     if options.replaces and local_hostname() not in text.names():
         raise failed(
             f"cluster {text.cluster} has no node {local_hostname()} to replace (nodes: {' '.join(text.names())})",
             f"rename this host (hostnamectl set-hostname NAME), or add it: cluster join -c {contact.name}",
             reason="no-such-node",
-        )
-    if options.voter and contact.run(_PACEMAKER).returncode == 0:
-        raise failed(
-            f"cannot join as a voter: {contact.name} runs Pacemaker, which does not support voters: "
-            "it would wait for this host to join as a full node and start no "
-            "resources",
-            "use a quorum device instead: cluster init qdevice --qnetd-hostname HOST",
-            reason="unsupported-on-pacemaker",
         )
     addresses = _own_addresses(text, options)
     disks = None if options.voter else setup_for_joining_host(contact, this_host())
@@ -189,8 +181,25 @@ def inspect_target(progress: ProgressCallback, options: Options) -> JoinTarget:
     apart = ssh_keys.need_exchange(contact, found.others, users)
     found = replace(found, apart=apart, files=list(tokens.values()), users=users)
     if not apart:  # Otherwise the other nodes can be asked only after the keys are exchanged.
-        require_supported(found.others, partial(fetch_cib, contact))
+        _check_peers(found.others, contact, options)
     return found
+
+
+def _check_peers(hosts: Sequence[Host], contact: Host, options: Options) -> None:
+    """Raise HashellError if a reachable host's stack cannot share a cluster with this host."""
+    require_supported(hosts, partial(fetch_cib, contact))
+    for host in hosts if options.voter else ():
+        try:
+            runs_pacemaker = host.run(_PACEMAKER).returncode == 0
+        except HashellError:  # `_check_reachable` reports that
+            continue
+        if runs_pacemaker:
+            raise failed(
+                f"cannot join as a voter: {host.name} runs Pacemaker, which does not support voters: "
+                "it would wait for this host to join as a full node and start no resources",
+                "use a quorum device instead: cluster init qdevice --qnetd-hostname HOST",
+                reason="unsupported-on-pacemaker",
+            )
 
 
 def inspect_records(joining: JoinTarget) -> JoinTarget:
@@ -376,7 +385,7 @@ def join(progress: ProgressCallback, running: LocalCluster, options: Options, jo
     """
     if joining.apart:
         _exchange_ssh_keys(progress, joining)
-        require_supported(joining.others, partial(fetch_cib, joining.contact))
+        _check_peers(joining.others, joining.contact, options)
     if not options.force:
         _check_reachable(joining)
     here = this_host()

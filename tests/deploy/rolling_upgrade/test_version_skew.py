@@ -173,3 +173,11 @@ def test_join_is_refused_by_a_release_before_1_5(monkeypatch: pytest.MonkeyPatch
         cluster_join.join(print, None, options, cluster_join.inspect_target(print, options))
     check_refusal(refused.value, old)
     assert bool(exchanges) == (needs_keys and old == "peer2")
+
+
+def test_voter_is_refused_if_any_reachable_node_runs_pacemaker() -> None:
+    hosts = [Machine("peer1", is_off=True), Machine("peer2", has=[OLDEST_PEER])]  # on which every command succeeds
+    cluster_join._check_peers(hosts, hosts[1], Options())
+    with pytest.raises(HashellError) as refused:
+        cluster_join._check_peers(hosts, hosts[1], Options(voter=True))
+    assert refused.value.diagnostics[0].reason == "unsupported-on-pacemaker"

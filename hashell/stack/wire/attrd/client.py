@@ -161,6 +161,6 @@ class AttrdClient:
 
     async def _request(self, element: etree._Element) -> etree._Element:
         async with self._lock:
-            await self.connect(self.connect_wait)
+            await self.connect(self.connect_wait, self._timeout)
             assert self._ipc is not None
             return await self._ipc.request(element, self._timeout)

@@ -69,8 +69,8 @@ else:
         """Import a public name on first use, because every shell command imports this package."""
         from importlib import import_module
 
-        for module in ("results", "errors", "cluster") if name in __all__ else ():
-            if found := getattr(import_module(f"{__name__}.{module}"), name, None):
+        for module in ("operations.results", "operations.errors", "api.cluster") if name in __all__ else ():
+            if found := getattr(import_module(f"hashell.{module}"), name, None):
                 return found
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 

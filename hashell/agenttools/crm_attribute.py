@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import argparse
+import asyncio
 import os
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import NamedTuple
 
@@ -26,7 +28,6 @@ from hashell.agenttools.local_node import own_name
 from hashell.agenttools.node_lookup import Node, agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
 from hashell.agenttools.output import Output
-from hashell.agenttools.replica_status import is_replica_status, write_committed
 from hashell.agenttools.value_guard import guard_pair
 from hashell.model.cib.document import CallOption, Rc, expand_score
 from hashell.model.cib.hidden_parts import Hidden, level_of_value
@@ -37,8 +38,10 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.ids import sanitize_nvpair_id
 from hashell.settings import NodeSettings
 from hashell.stack.wire.cib.client import CibClient, CibError
+from hashell.stack.wire.cib.messages import COMMIT
 
 _TOOL = "crm_attribute"
+_RETRY_SECONDS = 0.5
 _LIFETIMES = {"reboot": "status", "forever": "nodes"}
 _ESCAPES = str.maketrans({'"': '\\"', "\n": "\\n", "\r": "\\r", "\t": "\\t"})
 
@@ -358,6 +361,41 @@ async def _delete(cib: CibAccess, scope: Scope, pair: etree._Element, *, quiet: 
         kind = "option" if scope.section == "crm_config" else "attribute"
         in_set = f" set={scope.set_id}" if scope.set_id else ""
         print(f"Deleted {scope.section} {kind}: id={pair_id}{in_set} name={name}")
+
+
+# `crm_attribute` waits when `pgsql` records a replica's status, because the primary may then write alone.
+#
+# The agent skips the call if the local CIB already shows the value, as after a monitor that has timed out. The value is
+# therefore written only while the cluster can commit it, and the call returns only after that commit.
+
+
+def is_replica_status(name: str, value: str, resource: str) -> bool:
+    """Return whether the agent of `resource` is recording that a standby lacks the primary's writes."""
+    return bool(resource) and name == f"{resource}-data-status" and value not in ("LATEST", "STREAMING|SYNC")
+
+
+async def write_committed(cib: CibClient, write: Callable[[], Awaitable[object]], *, is_written: bool) -> None:
+    """Call `write`, and return once its change is in every CIB from which another node can be promoted.
+
+    The agent kills a call after about 4 s and repeats it. Each wait can take 2 s beside a hung disk, so the first is
+    skipped if the value `is_written` already. Raises CibError, IpcError or TimeoutError.
+    """
+    while True:
+        if is_written or await _is_committed(cib):
+            await write()
+            if await _is_committed(cib):
+                return
+        is_written = False
+        await asyncio.sleep(_RETRY_SECONDS)
+
+
+async def _is_committed(cib: CibClient) -> bool:
+    """Wait for the commit of the present CIB. Pacemaker and release 1.5 answer at once."""
+    try:
+        await cib.call("ping", section=COMMIT)
+    except CibError as error:
+        return error.rc == Rc.EACCES  # an agent that has dropped its privileges cannot wait
+    return True
 
 
 # Where `crm_attribute` finds and creates name/value pairs in the CIB.

@@ -22,28 +22,34 @@ from prompt_toolkit.lexers import Lexer
 from prompt_toolkit.shortcuts import CompleteStyle
 from prompt_toolkit.styles import Style
 
-from hashell.authoring.candidates import Source
-from hashell.authoring.completion_cache import CompletionCache
+from hashell.authoring.candidates import Candidate, Source
+from hashell.authoring.completion_cache import CompletionCache, Snapshot
 from hashell.authoring.highlighting import Span, first_error_span, paint
 from hashell.authoring.partial_input import join_continuations, needs_continuation, split_partial
 from hashell.client.diagnostics import Warned
+from hashell.grammar.agent_metadata import AgentInfo
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.selectors import changed_statements
 from hashell.grammar.tokenizer import LogicalLine, logical_lines
+from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.batch_mode import run_script_line
 from hashell.shell.completion import complete
+from hashell.shell.completion_values import SessionValues
 from hashell.shell.dispatch import leave_all, run_reporting_errors
 from hashell.shell.highlight import highlight_spans
 from hashell.shell.preferences import preferences_file
-from hashell.shell.prompt_reader import PromptReader
 from hashell.shell.session import Session
-from hashell.shell.toolbar import render_toolbar
+from hashell.status.dashboard.notices import notices_of
+from hashell.status.dashboard.problem import abbreviate_names
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.system.limited_reads import read_text
 
 _HISTORY_SHOWN = 200
+_RESTRICTED_VIEW = "ACLs hide part of the cluster"
+_GOOD, _BAD, _NOTE, _PLAIN = (f"class:bottom-toolbar{kind}" for kind in (".good", ".bad", ".note", ""))
 
 
 def prompt_style(scheme: str) -> Style:
@@ -245,6 +251,117 @@ def _build_key_bindings(completer: TableCompleter, history: History) -> KeyBindi
 def _continuation_prompt(width: int, number: int, wrapped: int) -> str:
     """Return the continuation prompt, or "" for a row that is only wrapped."""
     return "" if wrapped else "   > "
+
+
+def render_toolbar(
+    seen: Snapshot, pending: int, fault: str, columns: int, *, searching: bool = False, top: bool = True
+) -> StyleAndTextTuples:
+    """Render the prompt's status toolbar, dropping the least important parts to fit the terminal width.
+
+    `top` means that `status` works at the user's level.
+    """
+    if searching:
+        return [(_NOTE, _truncate(" history: type to search, Enter selects, Esc cancels", columns))]
+    if fault:
+        return [(_BAD, _truncate(f" ✗ {fault}", columns))]
+    parts = _list_toolbar_parts(seen, pending, top)
+    while len(parts) > 1 and sum(len(text) + 3 for _, text, _ in parts) > columns:
+        parts.remove(max(parts, key=lambda part: part[2]))
+    out: StyleAndTextTuples = []
+    for style, text, _ in parts:
+        out += [(_PLAIN, " │ " if out else " "), (style, text)]
+    return out
+
+
+def _truncate(text: str, columns: int) -> str:
+    return text if len(text) <= columns else text[: max(1, columns - 1)] + "…"
+
+
+def _list_toolbar_parts(seen: Snapshot, pending: int, top: bool) -> list[tuple[str, str, int]]:
+    """Return the parts of the prompt's toolbar as (style, text, rank).
+
+    If the terminal is too narrow for all parts, those with the largest rank number are omitted first.
+    """
+    parts: list[tuple[str, str, int]] = []
+    if seen.problem:
+        parts.append((_BAD, seen.problem, 0))
+    elif seen.config is None:
+        parts.append((_PLAIN, "reading cluster status …", 1))
+    elif seen.live:
+        quorum = (_GOOD, "quorum", 3) if seen.quorum else (_BAD, "NO quorum", 0)
+        parts += [
+            (_PLAIN, seen.cluster or "cluster", 5),
+            (_PLAIN, f"DC {seen.dc}", 4) if seen.dc else (_BAD, "no DC", 1),
+            quorum,
+            *([(_BAD, f"{seen.unseen} may be serving", 1)] if seen.unseen else []),
+        ]
+    else:
+        parts.append((_PLAIN, "CIB file", 3))
+    if seen.nodes:
+        good = seen.online == seen.nodes
+        if seen.live:
+            parts.append((_GOOD if good else _BAD, f"{seen.online}/{seen.nodes} nodes online", 2))
+        else:
+            parts.append((_PLAIN, f"{seen.nodes} nodes", 4))
+    if seen.live and seen.problems:
+        parts.append((_NOTE, f"{seen.problems} problem{'s' * (seen.problems != 1)}{': status' * top}", 2))
+    elif seen.live and seen.notices:
+        parts.append((_NOTE, f"{seen.notices} notice{'s' * (seen.notices != 1)}{': status' * top}", 3))
+    if pending:
+        parts.append((_NOTE, f"{pending} pending: commit, diff", 1))
+    return parts
+
+
+class PromptReader:
+    """Reads cluster data for the interactive prompt, using a session separate from the user's."""
+
+    def __init__(self, session: Session) -> None:
+        self._asking = session
+        self._session = Session()
+        self._session.options = session.options
+        self._values = SessionValues(self._session)
+
+    def look(self) -> Snapshot:
+        session = self._session
+        session.ignore_shadow = self._asking.ignore_shadow
+        try:
+            cluster = session.cluster()
+            cib = session.run(cluster.cib())
+            board = session.board_with_membership()
+            if board.partial:
+                return Snapshot(Configuration(cib), board.cluster_name, live=cluster.live, problem=_RESTRICTED_VIEW)
+            return Snapshot(
+                Configuration(cib),
+                board.cluster_name,
+                board.dc,
+                board.have_quorum,
+                cluster.live,
+                len(board.nodes),
+                sum(n.healthy for n in board.nodes),
+                len(problems_of(board)),
+                notices=len(notices_of(board)),
+                unseen=abbreviate_names(board.unseen),
+            )
+        except HashellError as error:
+            return Snapshot(self._read_saved_configuration(), problem=error.diagnostics[0].text())
+        finally:
+            session.end_line()
+
+    def _read_saved_configuration(self) -> Configuration | None:
+        """Return the last saved configuration of a stopped cluster, or None."""
+        try:
+            return Configuration(self._session.connection.read_cib())
+        except HashellError:
+            return None
+
+    def values(self, name: str, word: str) -> list[Candidate]:
+        return self._values.values(name, word)
+
+    def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
+        return self._session.workspace.agents.info(standard, provider, agent)
+
+    def close(self) -> None:
+        self._session.close()
 
 
 class Prompt:

@@ -114,7 +114,7 @@ def completion(folder: Path, runs: int) -> None:
     script = (
         "import sys, time; from hashell.authoring.completion_cache import CompletionCache\n"
         "from hashell.shell.command_definitions.root import root_level; from hashell.shell.completion import complete\n"
-        "from hashell.shell.prompt_reader import PromptReader\n"
+        "from hashell.shell.interactive import PromptReader\n"
         "from hashell.shell.session import Options, Session\n"
         "s = Session(Options()); r = PromptReader(s); k = CompletionCache(lambda: r, lambda: None)\n"
         "root = root_level()\n"

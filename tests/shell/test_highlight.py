@@ -15,9 +15,8 @@ from hashell.grammar.configuration import Configuration
 from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Level
 from hashell.shell.highlight import highlight_spans
-from hashell.shell.prompt_reader import PromptReader
+from hashell.shell.interactive import PromptReader, render_toolbar
 from hashell.shell.session import Session
-from hashell.shell.toolbar import render_toolbar
 from tests.support.hashellcommand import Hashell
 
 SETUP = "primitive web ocf:hashell:webserver port=8080\nprimitive db Dummy\nprimitive x Dummy\ngroup g x\n"

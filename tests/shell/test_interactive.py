@@ -21,8 +21,7 @@ from prompt_toolkit.output import DummyOutput
 from hashell.authoring.completion_cache import CompletionCache
 from hashell.authoring.partial_input import join_continuations, needs_continuation
 from hashell.shell.completion_values import SessionValues
-from hashell.shell.interactive import Prompt, TableCompleter, fuzzy_search, history_file, run_interactive
-from hashell.shell.prompt_reader import PromptReader
+from hashell.shell.interactive import Prompt, PromptReader, TableCompleter, fuzzy_search, history_file, run_interactive
 from hashell.shell.session import Session
 from tests.support.hashellcommand import Hashell
 

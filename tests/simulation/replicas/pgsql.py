@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.agenttools.replica_status import is_replica_status, write_committed
+from hashell.agenttools.crm_attribute import is_replica_status, write_committed
 from hashell.model.cib.document import CallOption
 from hashell.model.result_codes import OcfCode
 from hashell.ra.agent_types import AgentJob

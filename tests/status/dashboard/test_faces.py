@@ -11,7 +11,7 @@ import pytest
 
 from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import pretty
-from hashell.shell.prompt_reader import PromptReader
+from hashell.shell.interactive import PromptReader
 from hashell.shell.session import Options, Session
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.data_sources.clusters import target_for_source

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.sources import Source, find_source
+from hashell.client.sources import Source
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
@@ -28,4 +28,4 @@ def read_expired_node_ids(session: Session, cib: _Element) -> frozenset[int]:
 
 
 def _find_live_source(session: Session) -> Source | None:
-    return None if session.is_file else find_source(session.base_environ(), session.options.node)
+    return None if session.is_file else session.find_base_source()

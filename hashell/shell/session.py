@@ -21,6 +21,7 @@ from hashell.shell.preferences import UNUSED_PREFERENCES, Preferences
 
 if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
+    from hashell.client.sources import Source
     from hashell.grammar.syntax_tree import Statement
     from hashell.history.history_files import Records
     from hashell.model.hazards import Hazard
@@ -388,6 +389,12 @@ class Session(Context):
     def base_environ(self) -> dict[str, str]:
         """Return the environment without CIB_shadow, so that it selects the cluster itself."""
         return {name: value for name, value in self._environ().items() if name != "CIB_shadow"}
+
+    def find_base_source(self) -> Source:
+        """Return the live cluster or CIB file that the session would use without a shadow CIB. Raises HashellError."""
+        from hashell.client.sources import find_source
+
+        return find_source(self.base_environ())
 
     def _environ(self) -> dict[str, str]:
         """Return the process environment, with HASHELL_TALK_TO naming the node to connect to if -N selected one."""

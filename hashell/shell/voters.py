@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from hashell.client.host import read_local_conf
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource
 from hashell.grammar.diagnostics import NoNode
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -30,7 +30,7 @@ def servers_by_id(session: Session) -> dict[str, str]:
 
 def _read_node_names(session: Session, *, voting: bool) -> dict[str, str]:
     try:
-        source = find_source(session.base_environ(), session.options.node)
+        source = session.find_base_source()
         text = read_local_conf(source.settings) if isinstance(source, LiveSource) else None
     except HashellError:
         return {}

@@ -248,7 +248,7 @@ def test_corosync_show_masks_the_key(hashell: Hashell, tmp_path: Path, monkeypat
     settings = NodeSettings(corosync_conf=tmp_path / "corosync.conf")
     settings.corosync_conf.write_text(CONF.format("office"))
     monkeypatch.delenv("CIB_file")
-    monkeypatch.setattr(corosync, "_settings", lambda session: settings)
+    monkeypatch.setattr(corosync, "find_settings", lambda session: settings)
     assert hashell("corosync", "show").out == CONF.format("office").replace("Hushoffice", "******")
 
 

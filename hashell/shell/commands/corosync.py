@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned, failed
 from hashell.client.host import Host, all_hosts
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -39,8 +39,9 @@ def own_host(session: Session) -> Host:
     return (named or local)[0]
 
 
-def _settings(session: Session) -> NodeSettings:
-    source = find_source(session.base_environ(), session.options.node)
+def find_settings(session: Session) -> NodeSettings:
+    """Return the settings of the node that the session connects to. Raises HashellError for a CIB file."""
+    source = session.find_base_source()
     if not isinstance(source, LiveSource):
         raise HashellError(NeedsLiveCluster(what="querying the membership"))
     return source.settings
@@ -54,36 +55,29 @@ def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
         return session.run(work)
 
 
-def read_cmap_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
-    """Return the values of cmap keys as text ("" if unset), or None for an embedded cluster."""
-    from hashell.status.membership.queries import read_map
-
-    settings = _settings(session)
-    if settings.embedded:
-        return None
-    found = query_membership(session, read_map(settings, keys))
-    return [str(found.get(key) or "") for key in keys]
-
-
 def has_fence_race(session: Session) -> bool:
     """Return whether a fence race is possible: two_node is set and neither node delays fencing. Raises HashellError."""
     from hashell.grammar.checks.fence_race import has_fence_race as fence_at_once
+    from hashell.status.membership.queries import read_map
 
-    return fence_at_once(session.cib()) and read_cmap_values(session, ("quorum.two_node",)) == ["1"]
+    if not fence_at_once(session.cib()) or (settings := find_settings(session)).embedded:
+        return False
+    key = "quorum.two_node"
+    return str(query_membership(session, read_map(settings, (key,))).get(key)) == "1"
 
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
     from hashell.status.membership.queries import node_list
 
-    return {node.name: node.addresses for node in query_membership(session, node_list(_settings(session))).values()}
+    return {node.name: node.addresses for node in query_membership(session, node_list(find_settings(session))).values()}
 
 
 def list_members(session: Session) -> list[Host]:
     """Return the hosts that are in the membership now. Raises HashellError if no membership daemon answers."""
     from hashell.status.membership.queries import read_membership
 
-    absent = {each.node for each in session.run(read_membership(LiveSource(_settings(session)))).absent}
+    absent = {each.node for each in session.run(read_membership(LiveSource(find_settings(session)))).absent}
     members = ring_addresses(session).keys() - absent
     return [host for host in all_hosts(session.environ()) if host.name in members]
 
@@ -91,7 +85,7 @@ def list_members(session: Session) -> list[Host]:
 def status(session: Session, words: list[str]) -> None:
     usage = "corosync status [ring|quorum|cpg|qdevice|qnetd] [--output-as=text|json|xml]"
     form = session.options.form
-    settings = _settings(session)
+    settings = find_settings(session)
     kind = words[0] if words else "ring"
     parts = {"quorum": _print_quorum, "cpg": _print_cpg, "qdevice": _print_qdevice, "qnetd": _print_qnetd}
     if kind not in ("ring", *parts):
@@ -134,7 +128,7 @@ def tune(session: Session, words: list[str]) -> None:
     from hashell.status.membership.token_proposal import propose
     from hashell.system.cloud import detect_local_cloud
 
-    settings = _settings(session)
+    settings = find_settings(session)
     view, has_dlm = _view(session, settings), False
     with suppress(HashellError):  # a voter has no CIB
         has_dlm = uses_dlm(CibQuery(session.cib().root))
@@ -195,7 +189,7 @@ def _print_cpg(session: Session, settings: NodeSettings) -> None:
 
 
 def show(session: Session, words: list[str]) -> None:
-    path = _settings(session).corosync_conf
+    path = find_settings(session).corosync_conf
     try:
         session.out(redact_file(read_text(path)).rstrip("\n"))
     except OSError as error:
@@ -209,7 +203,7 @@ def get(session: Session, words: list[str]) -> None:
         return
     from hashell.status.membership.queries import read_map
 
-    found = query_membership(session, read_map(_settings(session), prefix=words[0]))
+    found = query_membership(session, read_map(find_settings(session), prefix=words[0]))
     if not found:
         raise failed(
             f"no key begins with {words[0]} in Corosync's runtime map (cmap)",
@@ -250,7 +244,7 @@ def reload(session: Session, words: list[str]) -> None:
     from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
     from hashell.status.membership import queries
 
-    settings = _settings(session)
+    settings = find_settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     ring = [] if session.options.force else list_members(session)
     check_files(session.tell, all_hosts(session.environ()), known, ring, is_reload=True)

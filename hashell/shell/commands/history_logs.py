@@ -12,7 +12,6 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.sources import Source, find_source
 from hashell.history import legacy_logs
 from hashell.history.fetcher import FetchResult, Progress
 from hashell.history.history_files import Records, read_input, stored_records
@@ -51,14 +50,9 @@ def session_records(session: Session) -> Records:
 
 def fetch_live_records(session: Session, nodes: Sequence[str] = ()) -> LiveRecords:
     """Fetch the last twelve hours of history from the named nodes, by default from all."""
-    found = live_records(cluster_source(session), session.environ(), nodes)
+    found = live_records(session.find_base_source(), session.environ(), nodes)
     refresh_records(session, found)
     return found
-
-
-def cluster_source(session: Session) -> Source:
-    """Return the location from which to read the cluster's CIB, ignoring any selected shadow CIB."""
-    return find_source(session.base_environ())
 
 
 def refresh_records(session: Session, found: LiveRecords, *, force: bool = False) -> None:

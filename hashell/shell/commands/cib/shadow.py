@@ -1,6 +1,6 @@
 """Handlers of the shell's `cib` commands, which manage shadow CIBs.
 
-Each shadow CIB is stored in a file named shadow.NAME, which `cluster_source.find_shadow` locates.
+Each shadow CIB is stored in a file named shadow.NAME, which `find_shadow` locates.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from hashell.authoring.deletion_checks import deleted_resources, resources_of
 from hashell.authoring.record_keeping import is_same_configuration, keep_records
 from hashell.client.diagnostics import NotConnected, Note, Warned, failed
 from hashell.client.factory import connect, fetch_cib
-from hashell.client.sources import FileSource, Source, find_shadow, find_source, list_shadows
+from hashell.client.sources import FileSource, find_shadow, list_shadows
 from hashell.grammar.checks.order_cycles import list_order_cycles
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib
@@ -70,17 +70,12 @@ def shadow_names(session: Session) -> list[str]:
         return []
 
 
-def _source(session: Session) -> Source:
-    """Return the location of the cluster's CIB, ignoring any shadow CIB selected by -c or CIB_shadow."""
-    return find_source(session.base_environ())
-
-
 def _read_origin(session: Session) -> etree._Element:
     """Return the live CIB, or the last saved one if the cluster is stopped. Raises HashellError."""
     try:
-        return session.run(fetch_cib(_source(session)))
+        return session.run(fetch_cib(session.find_base_source()))
     except HashellError as error:
-        return session.connection.read_saved_cib(_source(session), error)
+        return session.connection.read_saved_cib(session.find_base_source(), error)
 
 
 def _write(path: Path, cib: etree._Element, with_status: bool) -> None:
@@ -298,7 +293,7 @@ async def _find_running_deleted(session: Session, path: Path) -> list[str]:
     from hashell.status.dashboard.board_builder import read_board
 
     wanted = await fetch_cib(FileSource(path))
-    async with connect(_source(session)) as cluster:
+    async with connect(session.find_base_source()) as cluster:
         active = {view.id for view in (await read_board(cluster)).resources if view.nodes}
         lost = [name for name in deleted_resources(await cluster.cib(), wanted) if name in active]
     if lost and not resources_of(wanted):

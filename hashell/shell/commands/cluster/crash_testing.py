@@ -105,11 +105,11 @@ def _isolate_host(session: Session) -> None:
 
 
 def _kill(session: Session, option: str, names: list[str]) -> None:
-    from hashell.client.sources import LiveSource, find_source
+    from hashell.client.sources import LiveSource
     from hashell.stack.supervisor.process_cleanup import marked_processes
 
     host = chosen_hosts(session.environ(), names)[0] if names else None
-    source = find_source(session.base_environ())
+    source = session.find_base_source()
     settings = host.settings if host is not None else source.settings if isinstance(source, LiveSource) else None
     if settings is None:
         raise failed(

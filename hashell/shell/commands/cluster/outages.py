@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
 from hashell.client.host import Host
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource
 from hashell.client.voters import nodes_to_ask
 from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.shell.commands.corosync import find_settings, query_membership
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
@@ -79,7 +80,7 @@ def _confirm_quorum_loss(session: Session, names: Sequence[str]) -> bool:
 
 def _servers(session: Session) -> tuple[str, ...]:
     """On a voting-only node, return the names of the nodes that can run resources; elsewhere return ()."""
-    source = find_source(session.base_environ(), session.options.node)
+    source = session.find_base_source()
     return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
 
 
@@ -165,22 +166,16 @@ def _predict_outage(
 
 def _read_ring(session: Session) -> RingView:
     """Return the local membership daemon's members and their votes. Raises HashellError."""
-    from hashell.shell.commands.corosync import query_membership
     from hashell.status.membership.status_collector import collect
 
-    source = find_source(session.base_environ(), session.options.node)
-    assert isinstance(source, LiveSource)
-    return query_membership(session, collect(source.settings))
+    return query_membership(session, collect(find_settings(session)))
 
 
 def _read_quorum(session: Session) -> Quorum:
     """Return the local membership daemon's vote count. Raises HashellError."""
-    from hashell.shell.commands.corosync import query_membership
     from hashell.status.membership.queries import quorum
 
-    source = find_source(session.base_environ(), session.options.node)
-    assert isinstance(source, LiveSource)
-    return query_membership(session, quorum(source.settings))
+    return query_membership(session, quorum(find_settings(session)))
 
 
 def _confirm_or_warn(session: Session, found: PredictedOutage | None) -> None:

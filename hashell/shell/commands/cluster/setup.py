@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource
 from hashell.client.ssh import Login, parse_users, read_users
 from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, prerequisites, setup_stages
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
@@ -381,7 +381,7 @@ def rename(session: Session, words: list[str]) -> None:
 
 def require_real_host(session: Session) -> None:
     """Raise HashellError unless root runs the command for this host, not for an embedded cluster or a file."""
-    source = find_source(session.base_environ(), session.options.node)
+    source = session.find_base_source()
     if not isinstance(source, LiveSource):
         raise failed(
             "this command needs a live cluster", "unset CIB_file and CIB_shadow", reason="live-cluster-required"

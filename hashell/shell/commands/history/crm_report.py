@@ -31,7 +31,7 @@ from hashell.model.values.regular_expressions import PatternError
 from hashell.settings import cache_dir
 from hashell.shell.command_definitions.report import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.history_logs import cluster_source, progress, warn_of_gaps
+from hashell.shell.commands.history_logs import progress, warn_of_gaps
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.global_options import version_text
 from hashell.shell.session import Session
@@ -112,7 +112,7 @@ def report(session: Session, words: Arguments) -> None:
 def _hosts(session: Session, options: ReportOptions) -> list[Host]:
     """Return the hosts to collect from: all, those given with -n, or with -S only the connected node."""
     try:
-        known = hosts_with_records(cluster_source(session), session.environ())
+        known = hosts_with_records(session.find_base_source(), session.environ())
     except HashellError:
         if not options.nodes:
             raise

@@ -28,7 +28,7 @@ BEGUN = RollingJob("hashell", ["node1", "node2"], standby=False, services=["web"
 )
 def test_invalid_migrate_arguments_are_refused(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        migrate._parse(parse_words("cluster migrate", words))
+        migrate._check_arguments(parse_words("cluster migrate", words))
 
 
 @pytest.mark.parametrize(
@@ -42,11 +42,11 @@ def test_invalid_migrate_arguments_are_refused(words: list[str], said: str) -> N
 )
 def test_invalid_upgrade_arguments_are_refused(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        upgrade._parse(parse_words("cluster upgrade", words))
+        upgrade._check_arguments(parse_words("cluster upgrade", words))
 
 
 def ordered(words: list[str], begun: RollingJob | None = None) -> RollingJob:
-    return migrate._build_request(migrate._parse(parse_words("cluster migrate", words)), begun, HOSTS)
+    return migrate._build_request(parse_words("cluster migrate", words), begun, HOSTS)
 
 
 def test_interrupted_migration_is_resumed_or_reversed() -> None:
@@ -65,7 +65,7 @@ def test_interrupted_job_must_be_finished_first() -> None:
     with pytest.raises(HashellError, match="node2 was interrupted"):
         ordered(["--to", "hashell", "node1"], BEGUN)
     with pytest.raises(HashellError, match="an interrupted migration"):
-        upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
+        upgrade._build_request(parse_words("cluster upgrade", ["a.whl"]), BEGUN, HOSTS)
     with pytest.raises(HashellError, match="an interrupted upgrade"):
         ordered(["--to", "hashell"], RollingJob("run", ["node1"]))
 
@@ -77,14 +77,14 @@ def test_host_removed_during_its_step_is_skipped() -> None:
 
 def test_missing_wheel_is_refused(tmp_path: Path) -> None:
     with pytest.raises(HashellError, match="does not exist"):
-        upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS)
+        upgrade._build_request(parse_words("cluster upgrade", [str(tmp_path / "a.whl")]), None, HOSTS)
 
 
 def test_failed_command_can_be_repeated_or_corrected() -> None:
     begun = RollingJob("run", ["node2"], services=["web"], what="apt-get upgrde", ident="first")
 
     def request(*words: str) -> RollingJob:
-        return upgrade._build_request(upgrade._parse(parse_words("cluster upgrade", list(words))), begun, HOSTS)
+        return upgrade._build_request(parse_words("cluster upgrade", list(words)), begun, HOSTS)
 
     assert request() == request("--run", "apt-get upgrde") == begun
     new = request("--run", "apt-get upgrade")

@@ -10,7 +10,7 @@ from hashell.deploy.rolling_upgrade import preflight, resume_state
 from hashell.deploy.rolling_upgrade.resume_state import RollingJob
 from hashell.deploy.rolling_upgrade.stack_control import STACKS
 from hashell.deploy.rolling_upgrade.switch_stack import SwitchStack
-from hashell.lightclass import dataclass, field, replace
+from hashell.lightclass import replace
 from hashell.model.cib.feature_set import pinned_feature_set
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -25,25 +25,17 @@ _USAGE = "migrate [-y] [--check] [--maintenance] --to hashell|pacemaker [NODE…
 _CHECK, _MAINTENANCE, _FINISH, _ABORT = "--check", "--maintenance", "--finish", "--abort"
 
 
-@dataclass
-class _MigrateArguments:
-    """The parsed arguments of `cluster migrate`."""
-
-    to: str = ""
-    names: list[str] = field(default_factory=list)
-    flags: set[str] = field(default_factory=set)
-
-
 def migrate(session: Session, words: Arguments) -> ExitCode:
-    typed, begun, hosts = _parse(words), resume_state.read(NodeSettings()), member_hosts(session)
-    if _FINISH in typed.flags:
+    _check_arguments(words)
+    begun, hosts = resume_state.read(NodeSettings()), member_hosts(session)
+    if words.has(_FINISH):
         return _finish(session, begun)
-    if _ABORT in typed.flags:
+    if words.has(_ABORT):
         _check_is_migration(begun)
         work = SwitchStack(STACKS[begun.work]) if begun is not None else None
         return abort_job(session, hosts, begun, work, Dialog(session))
-    check_names(typed.names, hosts)
-    ordered = _build_request(typed, begun, hosts)
+    check_names(words, hosts)
+    ordered = _build_request(words, begun, hosts)
     after = STACKS[ordered.work]
     job = Job(
         ordered,
@@ -51,7 +43,7 @@ def migrate(session: Session, words: Arguments) -> ExitCode:
         lambda cib, conf, machines: preflight.check_stack_switch(cib, conf, machines, after),
         lambda cib: preflight.required_files(cib, after),
     )
-    if _CHECK in typed.flags:
+    if words.has(_CHECK):
         return check_job(session, hosts, job)
     return run_job(session, hosts, job, Dialog(session), begun=begun is not None)
 
@@ -84,24 +76,22 @@ def _finish(session: Session, begun: RollingJob | None) -> ExitCode:
     return ExitCode.OK
 
 
-def _parse(words: Arguments) -> _MigrateArguments:
-    """Parse the arguments of `cluster migrate`. Raises HashellError."""
-    flags = set(filter(words.has, (_CHECK, _MAINTENANCE, _FINISH, _ABORT)))
-    found = _MigrateArguments(words.get("--to"), list(words), flags)
-    if _ABORT in flags and (found.to or found.names or len(flags) > 1):
+def _check_arguments(words: Arguments) -> None:
+    """Raise HashellError if the arguments of `cluster migrate` are invalid."""
+    to = words.get("--to")
+    if words.has(_ABORT) and (to or words or any(map(words.has, (_CHECK, _MAINTENANCE, _FINISH)))):
         raise _usage_error("--abort takes no other arguments")
-    if words.has("--to") and found.to not in STACKS:
-        raise _usage_error(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
-    if not found.to and (stack := next((name for name in found.names if name in STACKS), "")):
+    if words.has("--to") and to not in STACKS:
+        raise _usage_error(f"invalid --to value '{to}': expected {' or '.join(STACKS)}")
+    if not to and (stack := next((name for name in words if name in STACKS), "")):
         raise _usage_error(f"'{stack}' would be read as a node name; use --to {stack}")
-    return found
 
 
 def _usage_error(problem: str) -> HashellError:
     return usage_error("cluster", _USAGE, problem)
 
 
-def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
+def _build_request(words: Arguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
     """Return the migration job to run, either a new one or the continuation of an interrupted one.
 
     `begun` is the interrupted job, if any. Its direction is reversed if `--to` names the other cluster stack. Raises
@@ -109,16 +99,16 @@ def _build_request(typed: _MigrateArguments, begun: RollingJob | None, hosts: Se
     """
     _check_is_migration(begun)
     known = [host.name for host in hosts]
-    to = typed.to or (begun.work if begun is not None else "")
+    to = words.get("--to") or (begun.work if begun is not None else "")
     if not to:
         raise _usage_error("missing target stack: use --to hashell or --to pacemaker")
     if begun is None:
-        return RollingJob(to, typed.names or known, standby=_MAINTENANCE not in typed.flags)
-    names = typed.names or (list(begun.nodes) if to == begun.work else known)
+        return RollingJob(to, list(words) or known, standby=not words.has(_MAINTENANCE))
+    names = list(words) or (list(begun.nodes) if to == begun.work else known)
     if begun.turn in known and begun.turn not in names:
         raise failed(
             f"the migration of {begun.turn} was interrupted and must be finished first",
             f"repeat the command with {begun.turn} in the list of nodes to migrate",
             reason="operation-unfinished",
         )
-    return replace(begun, work=to, nodes=names, standby=begun.standby and _MAINTENANCE not in typed.flags)
+    return replace(begun, work=to, nodes=names, standby=begun.standby and not words.has(_MAINTENANCE))

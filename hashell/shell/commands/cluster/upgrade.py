@@ -20,7 +20,7 @@ from hashell.deploy.rolling_upgrade.restart import Restart
 from hashell.deploy.rolling_upgrade.resume_state import RollingJob
 from hashell.deploy.rolling_upgrade.stack_control import HASHELL
 from hashell.grammar.editable_cib import Cib
-from hashell.lightclass import dataclass, field, replace
+from hashell.lightclass import replace
 from hashell.model.cib.version import compare_feature_sets
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.exit_codes import ExitCode
@@ -38,31 +38,23 @@ _CHECK, _MAINTENANCE, _REBOOT, _RESTART = "--check", "--maintenance", "--reboot"
 _INSTALL, _ABORT = "--install", "--abort"
 
 
-@dataclass
-class _UpgradeArguments:
-    """The parsed arguments of `cluster upgrade`."""
-
-    command: str = ""
-    names: list[str] = field(default_factory=list)
-    flags: set[str] = field(default_factory=set)
-
-
 def upgrade(session: Session, words: Arguments) -> ExitCode:
-    typed, begun, hosts = _parse(words), resume_state.read(NodeSettings()), member_hosts(session)
-    if _INSTALL in typed.flags:
-        return _install_from_repository(session, typed.names)
-    if _ABORT in typed.flags:
+    _check_arguments(words)
+    begun, hosts = resume_state.read(NodeSettings()), member_hosts(session)
+    if words.has(_INSTALL):
+        return _install_from_repository(session, words)
+    if words.has(_ABORT):
         work = None
         if begun is not None:
             _check_is_upgrade(begun)
             with suppress(HashellError):  # a lost wheel must not prevent the abort
                 work = _build_job(begun).work
         return abort_job(session, hosts, begun, work, Dialog(session))
-    ordered = _build_request(typed, begun, hosts)
+    ordered = _build_request(words, begun, hosts)
     job = _build_job(ordered)
     if begun is None:  # Refusing to resume could leave a node stopped.
         version_skew.require_supported(all_hosts(session.environ()), session.connection.read_cib)
-    if _CHECK in typed.flags:
+    if words.has(_CHECK):
         return check_job(session, hosts, job)
     if begun is not None and ordered != begun:
         session.confirm(f"Continue the unfinished upgrade on {' '.join(ordered.nodes)} so that {job.work.what}")
@@ -82,21 +74,20 @@ def _build_job(ordered: RollingJob) -> Job:
     return Job(ordered, Restart(), lambda *_: (), alone=True)
 
 
-def _parse(words: Arguments) -> _UpgradeArguments:
-    """Parse the arguments of `cluster upgrade`. Raises HashellError."""
+def _check_arguments(words: Arguments) -> None:
+    """Raise HashellError if the arguments of `cluster upgrade` are invalid."""
     flags = set(filter(words.has, (_CHECK, _MAINTENANCE, _REBOOT, _RESTART, _INSTALL, _ABORT)))
-    found = _UpgradeArguments(words.get("--run"), list(words), flags)
-    if words.has("--run") and not found.command:
+    command = words.get("--run")
+    if words.has("--run") and not command:
         raise _usage_error("--run needs a command")
-    if _REBOOT in found.flags and not found.command:
+    if _REBOOT in flags and not command:
         raise _usage_error("--reboot requires --run")
-    if _RESTART in found.flags and found.command:
+    if _RESTART in flags and command:
         raise _usage_error("--restart cannot be combined with --run, which already restarts the nodes")
-    if _INSTALL in found.flags and (found.command or len(found.flags) > 1):
+    if _INSTALL in flags and (command or len(flags) > 1):
         raise _usage_error("--install cannot be combined with other options")
-    if _ABORT in found.flags and (found.command or found.names or len(found.flags) > 1):
+    if _ABORT in flags and (command or words or len(flags) > 1):
         raise _usage_error("--abort takes no other arguments")
-    return found
 
 
 def _install_from_repository(session: Session, names: Sequence[str]) -> ExitCode:
@@ -135,19 +126,19 @@ def _usage_error(problem: str) -> HashellError:
     return usage_error("cluster", _USAGE, problem)
 
 
-def _build_request(typed: _UpgradeArguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
+def _build_request(words: Arguments, begun: RollingJob | None, hosts: Sequence[Host]) -> RollingJob:
     """Return the upgrade that the arguments ask for, as a correction of the unfinished one, if any.
 
     Nodes that have run the same command do not run it again. Raises HashellError.
     """
     if begun is None:
-        return _build_new_request(typed, hosts)
+        return _build_new_request(words, hosts)
     _check_is_upgrade(begun)
-    if not (typed.command or typed.names):
+    if not (words.has("--run") or words):
         return begun
-    if bool(typed.command) != (begun.work == RUN):
+    if words.has("--run") != (begun.work == RUN):
         raise failed("an interrupted upgrade must be finished first", begun.choices, reason="operation-unfinished")
-    new = _build_new_request(typed, [host for host in hosts if typed.names or host.name in begun.nodes])
+    new = _build_new_request(words, [host for host in hosts if words or host.name in begun.nodes])
     if begun.turn and begun.turn not in new.nodes:
         raise failed(
             f"the upgrade of {begun.turn} was interrupted and must be finished first",
@@ -159,17 +150,15 @@ def _build_request(typed: _UpgradeArguments, begun: RollingJob | None, hosts: Se
     return replace(begun, nodes=new.nodes, standby=standby, what=new.what, reboot=new.reboot, ident=ident)
 
 
-def _build_new_request(typed: _UpgradeArguments, hosts: Sequence[Host]) -> RollingJob:
+def _build_new_request(words: Arguments, hosts: Sequence[Host]) -> RollingJob:
     """Return the upgrade that the arguments ask for. Raises HashellError."""
-    standby, names = _MAINTENANCE not in typed.flags, list(typed.names)
+    standby, names = not words.has(_MAINTENANCE), list(words)
     everybody = [host.name for host in hosts]
-    if typed.command:
+    if command := words.get("--run"):
         check_names(names, hosts)
         ident = f"{time.time_ns():x}"
-        return RollingJob(
-            RUN, names or everybody, standby, what=typed.command, reboot=_REBOOT in typed.flags, ident=ident
-        )
-    if _RESTART in typed.flags:
+        return RollingJob(RUN, names or everybody, standby, what=command, reboot=words.has(_REBOOT), ident=ident)
+    if words.has(_RESTART):
         check_names(names, hosts)
         return RollingJob(INSTALL, names or everybody, standby)
     if not names:
@@ -193,18 +182,8 @@ def _stage_wheel(source: Path) -> Path:
         )
     for old in folder.glob("*.whl"):
         old.unlink()
-    words = [
-        sys.executable,
-        "-m",
-        "pip",
-        "wheel",
-        "--quiet",
-        "--no-deps",
-        "--wheel-dir",
-        str(folder),
-        str(source.resolve()),
-    ]
-    result = subprocess.run(words, capture_output=True)
+    pip_wheel = [sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps"]
+    result = subprocess.run([*pip_wheel, "--wheel-dir", str(folder), str(source.resolve())], capture_output=True)
     if result.returncode:
         raise failed(
             f"cannot build a wheel from {source}: {last_line(result.stderr)}",

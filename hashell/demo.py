@@ -17,7 +17,6 @@ import socket
 import subprocess
 import sys
 import time
-import urllib.error
 import urllib.request
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import partial
@@ -217,7 +216,7 @@ class Demo:
 
         other = await self.wait("the web site on another node", elsewhere, 120, step=0.01)
         seconds = time.monotonic() - killed
-        fenced = await self.wait("the fencing record", lambda: self._describe_fencing(server, other), 30)
+        fenced = await self.wait("the fencing record", lambda: self._describe_fencing(server), 30)
         self.say(f"fencing of {server} confirmed: {fenced}, none of its processes is left")
         self.say(f"{self._url} is served by {other} after {seconds:.2f} s")
         self.say("local nodes are fenced at once; for real hosts, see docs/operate/fast-failover.md")
@@ -302,7 +301,7 @@ class Demo:
             return False
         return bool(board.dc) and sum(node.state == "online" for node in board.nodes) == NODES
 
-    async def _describe_fencing(self, node: str, ask: str) -> str:
+    async def _describe_fencing(self, node: str) -> str:
         async with self.cluster(avoid=node) as cluster:
             history = await cluster.fencing_history(node)
         done = [record for record in history if record.state == "success"]
@@ -340,7 +339,7 @@ def fetch_node(url: str) -> str:
     try:
         with direct.open(url, timeout=1.0) as response:
             page = response.read(65536).decode(errors="replace")
-    except (OSError, ValueError, urllib.error.URLError):
+    except (OSError, ValueError):
         return ""
     match = re.search(r"\bnode\d+\b", page)
     return match.group() if match else ""

@@ -14,7 +14,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_options import CONFIRM, find_form
 from hashell.shell.command_table import Command, Level
-from hashell.shell.dispatch import HELP, find_child, is_navigation
+from hashell.shell.dispatch import HELP, is_navigation, match_child
 from hashell.shell.session import Session
 
 # With this option, a command that needs confirmation affects the whole cluster.
@@ -32,7 +32,7 @@ def classify_command(words: list[str]) -> CommandTraits:
             return CommandTraits("help", tells=True, is_open=True)
         if word.startswith("-") or is_navigation(word):
             break
-        found = find_child(session, word)
+        found = match_child(session.level, word, session.note)
         if isinstance(found, Command):
             return _classify(found, [level.name for level in session.stack[1:]], words[index + 1 :])
         if not isinstance(found, Level):

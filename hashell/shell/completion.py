@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import importlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from hashell.authoring.candidates import Candidate, Source
@@ -209,15 +209,7 @@ def print_commands() -> int:
     """Print `command<TAB>summary` lines for the commands of all levels, for other front ends."""
     from hashell.shell.session import Session
 
-    for name, command in _commands_below(Session().root):
-        print(f"{name}\t{command.summary}")
+    for path, level in Session().root.walk():
+        for command in level.commands if path else ():
+            print(f"{' '.join(path)} {command.name}\t{command.summary}")
     return 0
-
-
-def _commands_below(level: Level) -> Iterator[tuple[str, Command]]:
-    """Yield (full name, command) for the commands of all sublevels."""
-    for below in level.below:
-        inside = level.level(below.name)
-        assert inside is not None
-        yield from ((f"{below.name} {command.name}", command) for command in inside.commands)
-        yield from ((f"{below.name} {name}", command) for name, command in _commands_below(inside))

@@ -5,12 +5,12 @@ See docs/protocols/crm-language.md 1.2 and 8.
 
 from __future__ import annotations
 
-import importlib
 import itertools
 import re
 import sys
 import time
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 
 from hashell.client.diagnostics import Note, Warned, failed
@@ -123,7 +123,7 @@ def _run_from(session: Session, words: list[Word], start: list[Level]) -> ExitCo
             break
         if is_navigation(text) and (text not in _UP or len(session.stack) > 1):
             return _navigate(session, text, [w.text for w in words[index + 1 :]])
-        child = find_child(session, text)
+        child = match_child(session.level, text, session.note)
         if isinstance(child, Level):
             check_skill(session, child)
             session.stack.append(child)
@@ -331,11 +331,6 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
     return session.output.capture(work)[0]  # keeps notes off standard output
 
 
-def find_child(session: Session, text: str) -> Command | Level | None:
-    """Look up a command or sublevel of the current level, and print a note if its name was abbreviated."""
-    return match_child(session.level, text, session.note)
-
-
 def match_child(level: Level, text: str, note: Callable[[str], None] = lambda _: None) -> Command | Level | None:
     """Look up a command or sublevel by name, alias or unique abbreviation; return None if none matches.
 
@@ -381,8 +376,8 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     if _asks_for_help(command, words):
         if command.explains and len(given) > 1:
             load_handler(command.explains)(session, given[:-1])
-            return ExitCode.OK
-        session.output.print_wrapped(help_text(command))
+        else:
+            session.output.print_wrapped(help_text(command))
         return ExitCode.OK
     if session.has_failed_switch and not (command.read_only or command.switches_cib or command.spares_cib):
         raise failed(
@@ -395,10 +390,13 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     arguments = command.parse(given, ".".join([*(level.name for level in session.stack[1:]), command.name]))
     _refuse_late_dry_run(command, [*arguments, *arguments.ignored])
     session.warn_of_ignored(arguments.ignored)
-    if not command.confirmed or not arguments.has("--yes"):
-        return _call(session, command, words, arguments)
-    with session.agreeing():
-        return _call(session, command, words, arguments)
+    if command.statement and words[0].text.lower() not in command.aliases:
+        words = [words[0].named(command.name), *words[1:]]  # the user may have typed an abbreviation
+    with session.agreeing() if command.confirmed and arguments.has("--yes") else nullcontext():
+        result = session.invoke(command, words if command.statement else arguments)
+    if isinstance(result, ExitCode):
+        return result
+    return ExitCode.ERROR if result is False else ExitCode.OK
 
 
 def _refuse_late_dry_run(command: Command, given: list[str]) -> None:
@@ -438,15 +436,6 @@ def _takes_raw_arguments(command: Command) -> bool:
     return command.is_program or "secret:" in command.handler or "FILE" in names or "COMMAND" in names
 
 
-def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:
-    if command.statement and words[0].text.lower() not in command.aliases:
-        words = [words[0].named(command.name), *words[1:]]  # the user may have typed an abbreviation
-    result = session.invoke(command, words if command.statement else given)
-    if isinstance(result, ExitCode):
-        return result
-    return ExitCode.ERROR if result is False else ExitCode.OK
-
-
 def return_to(session: Session, stack: list[Level]) -> None:
     """Return the shell to an earlier command level, exiting deeper levels as `up` does.
 
@@ -476,10 +465,8 @@ def leave(session: Session, depth: int) -> bool:
     """
     while len(session.stack) > depth:
         level = session.stack[-1]
-        if level.leave:
-            module, _, function = level.leave.partition(":")
-            if not getattr(importlib.import_module(f"hashell.shell.commands.{module}"), function)(session):
-                return False
+        if level.leave and not load_handler(level.leave)(session):
+            return False
         session.stack.pop()
     return True
 
@@ -547,11 +534,8 @@ def show_help(session: Session, topic: list[str]) -> None:
         found: Level | Command | None = start
         for word in topic:
             found = (found.command(word) or found.level(word)) if isinstance(found, Level) else None
-        if isinstance(found, Command):
-            session.output.print_wrapped(help_text(found))
-            return
-        if isinstance(found, Level):
-            session.output.print_wrapped(level_help(found))
+        if found is not None:
+            session.output.print_wrapped(help_text(found) if isinstance(found, Command) else level_help(found))
             return
     text = format_program_help(topic) or _topic_text(session, " ".join(topic))
     text = text or _find_help_at_any_level(session.root, topic)
@@ -571,10 +555,9 @@ def _topic_text(session: Session, words: str) -> str:
         from hashell.shell.global_options import USAGE
 
         return USAGE.rstrip("\n")
-    if about := next(
-        (f"{', '.join(names)}: {text}" for names, text in _GLOBAL_COMMAND_HELP.items() if words in names), ""
-    ):
-        return about
+    for names, text in _GLOBAL_COMMAND_HELP.items():
+        if words in names:
+            return f"{', '.join(names)}: {text}"
     found = find_topic(words)
     return found.page() if found else ""
 

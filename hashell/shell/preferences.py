@@ -166,12 +166,8 @@ class Preferences:
                 try:
                     self.set(f"{section}.{name}", value)
                 except HashellError as error:
-                    self.problems.append(
-                        Warned(
-                            message=f"{preferences_file()}: {error.diagnostics[0].text()}",
-                            hint=error.diagnostics[0].remedy(),
-                        )
-                    )
+                    cause = error.diagnostics[0]
+                    self.problems.append(Warned(message=f"{preferences_file()}: {cause.text()}", hint=cause.remedy()))
 
     def get(self, name: str) -> str:
         return self.values.get(name, PREFERENCES[name].default)
@@ -185,24 +181,17 @@ class Preferences:
 
     def save(self) -> Path:
         """Write the non-default values to the preferences file and return its path. Raises HashellError."""
-        import configparser
-
         from hashell.system.atomicfile import write_atomically
 
-        parser = configparser.ConfigParser(interpolation=None)
+        sections: dict[str, str] = {}
         for name, value in sorted(self.values.items()):
             section, _, key = name.partition(".")
             if value != PREFERENCES[name].default:
-                if not parser.has_section(section):
-                    parser.add_section(section)
-                parser.set(section, key, value)
-        lines = [
-            line for s in parser.sections() for line in (f"[{s}]", *(f"{k} = {v}" for k, v in parser.items(s)), "")
-        ]
+                sections[section] = sections.get(section, "") + f"{key} = {value}\n"
         path = preferences_file()
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
-            write_atomically(path, "\n".join(lines) + ("\n" if lines else ""))
+            write_atomically(path, "".join(f"[{section}]\n{lines}\n" for section, lines in sections.items()))
         except OSError as error:
             raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
         return path

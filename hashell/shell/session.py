@@ -61,12 +61,7 @@ class Session(Context):
     """A shell session, passed to every command handler as its first argument."""
 
     def __init__(
-        self,
-        options: Options | None = None,
-        output: Output | None = None,
-        *,
-        interactive: bool = False,
-        root: Level | None = None,
+        self, options: Options | None = None, output: Output | None = None, *, interactive: bool = False
     ) -> None:
         self.options = options or Options()
         self.output = output or Output(self.options.style or "color", self.options.form)
@@ -77,7 +72,7 @@ class Session(Context):
         self.has_raw_quotes = False  # quotes in those arguments have not been parsed yet
         super().__init__(Connection(self.environ, self._warn_if_asked), self.options.accepted)
         self.connection.while_delayed = self._report_stalled_ring
-        self.root = root or root_level()
+        self.root = root_level()
         self.stack: list[Level] = [self.root]
         self.left = False
         self.hides_notes = False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import os
 import sys
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
 from hashell.model.cib.hidden_parts import Hidden, require_visible
@@ -20,7 +20,6 @@ from hashell.system.atomicfile import write_keeping_inode
 from hashell.system.limited_reads import read_file
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
     from pathlib import Path
 
     from lxml.etree import _Element
@@ -29,6 +28,7 @@ if TYPE_CHECKING:
     from hashell.model.values.dates import DateTime
     from hashell.operations.context import Context
     from hashell.prediction.fault_tolerance import Outcome
+    from hashell.prediction.injections import Injection
     from hashell.prediction.simulator import Request, Simulation
     from hashell.status.membership.ring_status import RingView
 
@@ -265,7 +265,7 @@ def _predict_expired_nodes(cib: _Element, lost: Sequence[str], source: Source | 
 
 def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
     from hashell.model.values.misreadings import exact_date
-    from hashell.prediction.injections import Injections, parse_injection
+    from hashell.prediction.injections import Injections
     from hashell.prediction.simulator import Request
 
     date = None
@@ -273,18 +273,8 @@ def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
         date = exact_date(options.set_datetime, now)
         if date is None:
             raise _fail("--set-datetime", f"invalid date '{options.set_datetime}'", "use ISO 8601")
-    form = "use RESOURCE_OPERATION_INTERVAL@NODE=RC"
-    injected, failures = [], []
-    for text in options.op_inject:
-        injection = parse_injection(text)
-        if injection is None:
-            raise _fail("--op-inject", f"invalid operation result '{text}'", form)
-        injected.append(injection)
-    for text in options.op_fail:
-        failure = parse_injection(text)
-        if failure is None:
-            raise _fail("--op-fail", f"invalid operation result '{text}'", form)
-        failures.append(failure)
+    injected = [_parse_operation("--op-inject", text) for text in options.op_inject]
+    failures = [_parse_operation("--op-fail", text) for text in options.op_fail]
     execute = bool(options.simulate or options.in_place or failures)
     return Request(
         schedule=options.run or execute or _wants_graph(options),
@@ -312,6 +302,14 @@ def _build_request(options: argparse.Namespace, now: DateTime) -> Request:
         failures=failures,
         keep=bool(options.save_output or options.in_place or wants_analysis(options)),
     )
+
+
+def _parse_operation(option: str, text: str) -> Injection:
+    from hashell.prediction.injections import parse_injection
+
+    if (injection := parse_injection(text)) is None:
+        raise _fail(option, f"invalid operation result '{text}'", "use RESOURCE_OPERATION_INTERVAL@NODE=RC")
+    return injection
 
 
 def _check_boolean(option: str, text: str | None) -> str | None:
@@ -541,10 +539,5 @@ def _collect_with_progress(outcomes: Iterable[Outcome], total: int) -> list[Outc
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
 
     columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
-    found: list[Outcome] = []
     with Progress(*columns, console=Console(stderr=True), transient=True) as progress:
-        bar = progress.add_task("failures simulated", total=total)
-        for outcome in outcomes:
-            found.append(outcome)
-            progress.advance(bar)
-    return found
+        return list(progress.track(outcomes, total, description="failures simulated"))

@@ -141,8 +141,7 @@ def _build_job(cib: Cib, local: str, action: str, given: argparse.Namespace) -> 
 def _write_result(agent: AgentId, result: OperationResult, given: argparse.Namespace, out: Output) -> None:
     element = out.add("resource-agent-action", **{"action": given.command, "class": agent.klass, "type": agent.type})
     owner = {"rsc": given.resource} if given.resource else {}
-    if given.resource:
-        element.set("rsc", given.resource)
+    element.attrib.update(owner)
     if agent.provider:
         element.set("provider", agent.provider)
     overrides = etree.SubElement(element, "overrides")

@@ -91,17 +91,14 @@ def status(session: Session, words: list[str]) -> None:
     if kind not in ("ring", *parts):
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
-        from hashell.status.membership import output_formats
+        from hashell.status.membership.output_formats import status_json, status_text, status_xml
         from hashell.status.membership.peer_views import add_peer_views
 
         view = _view(session, settings)
         if form == "text":
             view = add_peer_views(view, settings)
-        session.out(
-            {"text": output_formats.status_text, "json": output_formats.status_json, "xml": output_formats.status_xml}[
-                form
-            ](view)
-        )
+        render = {"text": status_text, "json": status_json, "xml": status_xml}
+        session.out(render[form](view))
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
             from hashell.deploy.corosync.removed_nodes import detect_local_removal
 
@@ -121,7 +118,6 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 
 
 def tune(session: Session, words: list[str]) -> None:
-    form = session.options.form
     from hashell.model.query import CibQuery
     from hashell.model.query.dlm import uses_dlm
     from hashell.status.membership import output_formats
@@ -133,11 +129,8 @@ def tune(session: Session, words: list[str]) -> None:
     with suppress(HashellError):  # a voter has no CIB
         has_dlm = uses_dlm(CibQuery(session.cib().root))
     proposal = propose(view, detect_local_cloud(settings), has_dlm=has_dlm)
-    session.out(
-        {"text": output_formats.tune_text, "json": output_formats.tune_json, "xml": output_formats.tune_xml}[form](
-            proposal
-        )
-    )
+    render = {"text": output_formats.tune_text, "json": output_formats.tune_json, "xml": output_formats.tune_xml}
+    session.out(render[session.options.form](proposal))
 
 
 def _view(session: Session, settings: NodeSettings) -> RingView:

@@ -191,7 +191,8 @@ def _print(session: Session, lines: list[LogLine]) -> None:
         session.page(session.output.wrap_report(text))
 
 
-def _check_nodes(found: Records, words: list[str]) -> list[str]:
+def check_nodes(found: Records, words: list[str]) -> list[str]:
+    """Return the node names unchanged, or raise HashellError if the history lacks one of these nodes."""
     for word in words:
         if isinstance(found, LiveRecords) and word in found.silent:
             raise failed(
@@ -208,7 +209,7 @@ def _check_nodes(found: Records, words: list[str]) -> list[str]:
 
 def log(session: Session, words: list[str]) -> None:
     found = session_records(session)
-    _print(session, found.filter_verbose(found.lines(_check_nodes(found, words), agents=True)))
+    _print(session, found.filter_verbose(found.lines(check_nodes(found, words), agents=True)))
 
 
 def events(session: Session, words: list[str]) -> None:
@@ -233,7 +234,7 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
 
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
     found = session_records(session)
-    nodes = _check_nodes(found, words[bool(how) :])
+    nodes = check_nodes(found, words[bool(how) :])
     secrets = found.list_secrets()
     if how == "log":
         lines = found.events(nodes)

@@ -100,9 +100,8 @@ def _confirm_takeover(session: Session, primitive: etree._Element, what: str, no
 def _run_on_active_nodes(session: Session, name: str, what: str) -> ExitCode:
     """Run an agent action on every node where the resource is active."""
     from hashell.shell.commands.cluster.all_nodes import run
-    from hashell.shell.commands.resource.control import active_nodes
 
-    nodes = active_nodes(session, name)
+    nodes = list(session.board().places(name))
     if not nodes:
         raise failed(
             f"{name} is not running",

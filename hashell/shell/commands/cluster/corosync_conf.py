@@ -30,13 +30,6 @@ from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 
 
-def change_conf(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
-    """Validate and apply an edit to the local corosync.conf, or to that of all embedded nodes. Raises HashellError."""
-    show_and_apply(
-        session, conf_updates.plan_change(session.tell, all_hosts(session.environ()), own_host(session), work)
-    )
-
-
 def show_and_apply(session: Session, plan: Plan) -> None:
     """Print the diff of a planned corosync.conf change, then apply it."""
     for line in plan.difference:
@@ -63,7 +56,8 @@ def set_(session: Session, words: list[str]) -> None:
             text.set(path, value, index)
         text.reconcile_encryption([path for path, _, _ in wanted])
 
-    change_conf(session, work)
+    hosts, own = all_hosts(session.environ()), own_host(session)
+    show_and_apply(session, conf_updates.plan_change(session.tell, hosts, own, work))
 
 
 def edit(session: Session, words: list[str]) -> None:

@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 from collections.abc import Coroutine
 from contextlib import AbstractContextManager
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.diagnostics import Warned, failed
@@ -27,7 +26,7 @@ from hashell.shell.command_options import Arguments
 from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster.outages import confirm_stop, confirm_voter_start, warn_of_stop_outage
 from hashell.shell.commands.cluster.session_cluster import SessionCluster
-from hashell.shell.diagnostics import WrongArguments, usage_error
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 from hashell.shell.voters import voters_by_id
 from hashell.stack.supervisor.startup_checks import running_pid
@@ -43,10 +42,6 @@ _POLL_SECONDS = 0.2
 _SERVING_POLLS = 150
 
 
-def _embedded_directory(session: Session) -> Path:
-    return embedded_dir(session.environ())
-
-
 def open_embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
     """Open the user's embedded cluster, whose nodes all run as processes on this host.
 
@@ -55,7 +50,7 @@ def open_embedded(session: Session, nodes: int | None = None, remotes: int | Non
     from hashell.stack.embedded.cluster import EmbeddedCluster, NoCluster
 
     try:
-        return EmbeddedCluster(_embedded_directory(session), nodes, remotes=remotes)
+        return EmbeddedCluster(embedded_dir(session.environ()), nodes, remotes=remotes)
     except HashellError as error:
         said = error.diagnostics[0]
         if nodes is None and isinstance(said, NoCluster) and not said.reason:
@@ -72,9 +67,7 @@ def _find_running_embedded(session: Session) -> EmbeddedCluster | None:
 def _parse_count(text: str, usage: str, of: str) -> int:
     """Parse a count of nodes. Raises HashellError if it is not a number."""
     if not text.isdecimal():
-        command = f"cluster.{usage.partition(' ')[0]}"
-        problem = f"'{text}' is not a number of {of}"
-        raise HashellError(WrongArguments(command=command, usage=usage, problem=problem))
+        raise usage_error("cluster", usage, f"'{text}' is not a number of {of}")
     return int(text)
 
 
@@ -419,11 +412,9 @@ def kill(session: Session, words: list[str]) -> None:
 def destroy(session: Session, words: list[str]) -> ExitCode:
     cluster = open_embedded(session)
     if cluster is None:
-        node = NodeSettings().corosync_conf.exists()
         leave = "to remove a real node, run on another node: hashell cluster remove NODE"
-        raise failed(
-            "there is no embedded cluster", leave if node else "nothing to delete", reason="embedded-cluster-required"
-        )
+        hint = leave if _is_node() else "nothing to delete"
+        raise failed("there is no embedded cluster", hint, reason="embedded-cluster-required")
     session.end_line()
     session.confirm(f"Delete the embedded cluster in {cluster.base} with its configuration")
     with _show_shutdown(session, cluster, []):
@@ -491,7 +482,8 @@ def wait(session: Session, words: list[str]) -> ExitCode:
     return wait_for_startup(session, float(text), until_joined=True)
 
 
-def _set_autostart(session: Session, words: Arguments, verb: str) -> ExitCode:
+def set_autostart(verb: str, session: Session, words: Arguments) -> ExitCode:
+    """Handle `cluster enable` or `cluster disable`. It is named as `cluster.lifecycle:set_autostart VERB`."""
     hosts = chosen_hosts(session.environ(), words)
     if not words and not words.has(ALL):
         hosts = [host for host in hosts if host.local]
@@ -508,11 +500,3 @@ def _set_autostart(session: Session, words: Arguments, verb: str) -> ExitCode:
     for host in hosts:
         set_at_boot(session.tell, host, wanted=verb == "enable")
     return ExitCode.OK
-
-
-def enable(session: Session, words: Arguments) -> ExitCode:
-    return _set_autostart(session, words, "enable")
-
-
-def disable(session: Session, words: Arguments) -> ExitCode:
-    return _set_autostart(session, words, "disable")

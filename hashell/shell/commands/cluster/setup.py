@@ -40,7 +40,7 @@ from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
 from hashell.shell.commands.cluster.outages import confirm_removal
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
-from hashell.shell.diagnostics import WrongArguments, usage_error
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 from hashell.status.membership.queries import read_members
 
@@ -103,7 +103,7 @@ def init(session: Session, words: Arguments) -> ExitCode:
     """Create a cluster from this host and the hosts given with -N."""
     if words.has("--embedded") or words.has("--remotes"):
         if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
-            raise setup_usage_error("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
+            raise usage_error("cluster", _USAGE["init"], "an embedded cluster takes only --embedded [N] [--remotes N]")
         return lifecycle.start(session, words)
     options = _options(session, words, "init")
     lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
@@ -227,7 +227,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
     options = _options(session, words, "join")
     lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
     if not options.contact and options.stage not in ("firewalld", "csync2"):
-        raise setup_usage_error("join", "-c is missing: name a node of the cluster to join")
+        raise usage_error("cluster", _USAGE["join"], "-c is missing: name a node of the cluster to join")
     if options.stage in ("firewalld", "csync2"):
         return _run_shared_stage(session, options)
     if options.stage in ("ssh", "ssh_merge"):
@@ -279,7 +279,7 @@ def replace_node(session: Session, words: Arguments) -> ExitCode:
     if words or not words.has("--cluster-node"):
         problem = "run this on the new host, and name a running node with -c"
         usage = "replace -c HOST [-y] [-i ADDRESS|INTERFACE]…"
-        raise HashellError(WrongArguments(command="cluster.replace", usage=usage, problem=problem))
+        raise usage_error("cluster", usage, problem)
     options, running = _options(session, words, "join"), SessionCluster(session)
     lifecycle.refuse_on_remote_node(session, "cluster replace")
     found = node_replacement.inspect(session.tell, options, _read_node_state)
@@ -363,11 +363,8 @@ def _describe_deletions(session: Session, names: list[str]) -> str:
     except HashellError:
         return ""
     found = [traced for name in names for traced in find_exclusive_references(cib, name)]
-    return (
-        (f", and deletes the objects that concern only {'it' if len(names) == 1 else 'them'}: {' '.join(found)}")
-        if found
-        else ""
-    )
+    pronoun = "it" if len(names) == 1 else "them"
+    return f", and deletes the objects that concern only {pronoun}: {' '.join(found)}" if found else ""
 
 
 @exclusive
@@ -432,10 +429,6 @@ def ssh_user(session: Session, words: list[str]) -> None:
         session.tell(Warned(message=message, hint=hint))
 
 
-def setup_usage_error(command: str, problem: str) -> HashellError:
-    return HashellError(WrongArguments(command=f"cluster.{command}", usage=_USAGE[command], problem=problem))
-
-
 def parse_options(words: Arguments, command: str) -> Options:
     """Convert the arguments of `init` or `join` to setup options. Raises HashellError if they are invalid."""
     refused = {name: why for names, why in _REFUSED.items() for name in names.split()}
@@ -451,7 +444,7 @@ def parse_options(words: Arguments, command: str) -> Options:
         voter=command == "join" and words.has("--voter"),
     )
     if len(words) > 1:
-        raise setup_usage_error(command, f"'{words[1]}' is not an option")
+        raise usage_error("cluster", _USAGE[command], f"'{words[1]}' is not an option")
     for name, value in words.options:
         if name in _FIELDS:
             options.set_option(_FIELDS[name], value)
@@ -460,7 +453,7 @@ def parse_options(words: Arguments, command: str) -> Options:
         elif name in ("--use-ssh-agent", "--no-use-ssh-agent"):
             options.agent = name == "--use-ssh-agent"
     if options.transport not in ("", "udp", *TRANSPORTS):
-        raise setup_usage_error(command, f"unknown transport '{options.transport}'")
+        raise usage_error("cluster", _USAGE[command], f"unknown transport '{options.transport}'")
     options.settle()
     return options
 

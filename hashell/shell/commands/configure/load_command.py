@@ -24,7 +24,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse_document
 from hashell.operations.deletions import refuse_deleting_running, refuse_empty_input
-from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.script_files import refuse_script
 from hashell.shell.session import Session
 
@@ -39,10 +39,10 @@ def load(session: Session, words: list[str]) -> None:
     if len(rest) == 1 and rest[0] not in METHODS:
         rest = ["update", *rest]
     if len(rest) != 2:
-        raise HashellError(WrongArguments(command="configure.load", usage=usage, given=len(words)))
+        raise usage_error("configure", usage, given=len(words))
     method, path = rest
     if method not in METHODS:
-        raise HashellError(WrongArguments(command="configure.load", usage=usage, problem=f"unknown method {method}"))
+        raise usage_error("configure", usage, f"unknown method {method}")
     file = "stdin" if path == "-" else path
     if as_xml:
         _confirm_and_apply(session, xml_statements(read_source_bytes(path, MAX_XML_BYTES), path), method, in_order=True)
@@ -125,10 +125,6 @@ def apply_loaded(session: Session, statements: list[Statement], method: str, *, 
     """
     if method != "update":
         refuse_empty_input(statements)
-    _apply(session, statements, method, in_order=in_order)
-
-
-def _apply(session: Session, statements: list[Statement], method: str, *, in_order: bool) -> None:
     space = session.workspace
     with space.change() as before:
         if method == "replace":

@@ -32,7 +32,7 @@ from hashell.settings import cache_dir
 from hashell.shell.command_definitions.report import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.history_logs import progress, warn_of_gaps
-from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.global_options import version_text
 from hashell.shell.session import Session
 from hashell.status.time_formats import parse_time
@@ -279,7 +279,7 @@ class ReportOptions:
 def read_options(words: Arguments, now: float) -> ReportOptions:
     """Convert the arguments of `report` to its settings. Raises HashellError if they are invalid."""
     if len(words) > 1:
-        raise _usage_error(f"unexpected argument '{words[1]}': `report` takes only one output name")
+        raise usage_error("", REPORT_USAGE, f"unexpected argument '{words[1]}': `report` takes only one output name")
     found = ReportOptions(now - 12 * 3600, now, dest=words[0] if words else "")
     declared = {option.name: option for option in REPORT_OPTIONS}
     for name, value in words.options:
@@ -291,17 +291,13 @@ def read_options(words: Arguments, now: float) -> ReportOptions:
     try:
         redact_named_values("", found.patterns)
     except PatternError as error:
-        raise _usage_error(f"invalid pattern for -p: {error}") from None
+        raise usage_error("", REPORT_USAGE, f"invalid pattern for -p: {error}") from None
     if found.start >= found.end:
         raise failed(
             "the report would end before it begins", "-f is the earlier time, -t the later one", reason="invalid-period"
         )
     _set_default_name(found, now)
     return found
-
-
-def _usage_error(problem: str) -> HashellError:
-    return HashellError(WrongArguments(command="report", usage=REPORT_USAGE, problem=problem))
 
 
 def _apply_option(found: ReportOptions, letter: str, value: str, now: float) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.history.history_files import Records, stored_records
 from hashell.history.live_records import LiveRecords
-from hashell.shell.commands.history_logs import fetch_live_records, note_session_only, session_records
+from hashell.shell.commands.history_logs import check_nodes, fetch_live_records, note_session_only, session_records
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
 from hashell.system.atomicfile import write_atomically
@@ -165,11 +165,8 @@ def setnodes(session_: Session, words: list[str]) -> None:
         session_.history = now = fetch_live_records(session_, words)
         now.start, now.end, now.exclude, now.detail = before.start, before.end, before.exclude, before.detail
     found = session_records(session_)
-    for word in words:
-        if word not in found.nodes() and not isinstance(found, LiveRecords):
-            raise failed(
-                f"no records of node {word}", f"records exist for {', '.join(found.nodes())}", reason="no-history"
-            )
+    if not isinstance(found, LiveRecords):
+        check_nodes(found, words)
     found.places = [place for place in found.places if place[0] in words]
     session_.note(
         f"the history is restricted to {', '.join(found.nodes()) or 'no node'}; "

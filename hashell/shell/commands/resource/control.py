@@ -41,11 +41,6 @@ def maintenance(session: Session, words: list[str]) -> None:
     session.report_result(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
 
 
-def active_nodes(session: Session, name: str) -> list[str]:
-    """Return the nodes on which a resource or one of its instances is active."""
-    return list(session.board().places(name))
-
-
 def trace(session: Session, words: list[str]) -> None:
     folders = [word for word in words[1:] if "/" in word]
     others = [word for word in words[1:] if word not in folders]
@@ -231,6 +226,7 @@ def scores(session: Session, words: list[str]) -> None:
 def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None:
     name, verb, attribute = words[0], words[1], words[2]
     if verb == "set" and len(words) == 4:
+        from hashell.grammar.checks.exact_values import list_misread_values
 
         def work(cib: Cib) -> None:
             nvpairs.set_parameter(cib, name, attribute, words[3], tag=tag)
@@ -238,7 +234,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         check = partial(_check_parameter, session, name) if tag == "instance_attributes" else None
         # A resource that fits on no node stops, which the user may not expect.
         cib = apply_edit(session, work, outage=tag == "utilization", check=check)
-        _warn_of_misread_values(session, cib, name)
+        session.tell(*list_misread_values(cib.root, [cib.resource(name)]))
         if tag != "utilization":
             session.goals.append(Goal(name, State.CONFIGURED))
         pair = nvpairs.find_pair(cib.resource(name), tag, attribute)
@@ -285,12 +281,6 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
             session.tell(each)
         elif not (session.is_typed and session.insist(f"{each.text()}. Set it anyway")):
             raise HashellError(each.as_error())
-
-
-def _warn_of_misread_values(session: Session, cib: Cib, name: str) -> None:
-    from hashell.grammar.checks.exact_values import list_misread_values
-
-    session.tell(*list_misread_values(cib.root, [cib.resource(name)]))
 
 
 def meta(session: Session, words: list[str]) -> None:

@@ -19,7 +19,6 @@ from hashell.operations.actions import Action
 from hashell.operations.wait import StillBusy
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import run_actions
-from hashell.shell.commands.resource.control import active_nodes
 from hashell.shell.session import Session
 
 
@@ -45,7 +44,7 @@ def parse_placement(session: Session, verb: str, words: Arguments) -> Action:
 
 def move(session: Session, words: Arguments) -> None:
     action = parse_placement(session, "move", words)
-    is_stopped = not session.is_file and not active_nodes(session, action.subject)
+    is_stopped = not session.is_file and not session.board().places(action.subject)
     run_actions(session, action)
     if is_stopped and not action.keep and not action.lifetime:
         session.note(f"{words[0]} is not running, so the constraint stays and controls where it starts")

@@ -131,7 +131,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     session.out(redact_configuration(text).rstrip("\n"))
     session.out()
     try:
-        return apply_text(session, text, wizard.name, commit=commit, secrets=secrets)
+        return _apply_text(session, text, wizard.name, commit=commit, secrets=secrets)
     finally:
         session.drop_workspace()
 
@@ -154,21 +154,13 @@ def _ask_missing(session: Session, wizard: Wizard, given: dict[str, str]) -> Non
                 given[parameter.name] = answer
 
 
-def apply_text(
-    session: Session,
-    text: str,
-    origin: str,
-    *,
-    commit: bool,
-    mode: Mode = Mode.CREATE,
-    secrets: Mapping[str, str] | None = None,
-) -> ExitCode:
+def _apply_text(session: Session, text: str, origin: str, *, commit: bool, secrets: Mapping[str, str]) -> ExitCode:
     """Apply a wizard's configuration statements, preview their effect, and optionally confirm and commit.
 
     `secrets` holds the values of the text's placeholders, by parameter name.
     """
     space = session.workspace
-    space.apply(space.parser.parse_text(text, f"({origin})").check(), mode)
+    space.apply(space.parser.parse_text(text, f"({origin})").check(), Mode.CREATE)
     refused, found = space.findings()
     bad = [d for d in (*refused, *found) if d.severity is Severity.ERROR]
     if not commit or bad:

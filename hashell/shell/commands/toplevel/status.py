@@ -13,7 +13,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.shell.command_definitions.status import STATUS_FORMS, STATUS_KEYWORDS
 from hashell.shell.command_options import is_option
-from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
@@ -117,7 +117,7 @@ class _Options(argparse.ArgumentParser):
 
 def _unknown_option(problem: str) -> HashellError:
     usage = f"status [{'|'.join((*STATUS_KEYWORDS, *STATUS_FORMS))}]"
-    return HashellError(WrongArguments(command="status", problem=problem, usage=usage))
+    return usage_error("", usage, problem)
 
 
 def verify(session: Session, words: list[str]) -> ExitCode:

@@ -78,8 +78,7 @@ def warn_of_risks(session: Session, *, replace: bool = False) -> None:
 
 
 def _print_effects(session: Session, plan: Plan, before: _Element, after: _Element) -> None:
-    for line in plan.lines():
-        session.out(line)
+    session.print_lines(plan.lines())
     _note_held_fencing(session, plan)
     lease = read_lease_state(session)
     if lease is not None:

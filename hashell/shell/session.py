@@ -170,6 +170,10 @@ class Session(Context):
     def out(self, text: str = "") -> None:
         self.output.out(text)
 
+    def print_lines(self, lines: Iterable[str]) -> None:
+        for line in lines:
+            self.out(line)
+
     def page(self, text: str) -> None:
         """Print a long text: on a terminal through the pager when it does not fit."""
         from hashell.shell.pager import page

@@ -104,8 +104,7 @@ def show(session: Session, words: list[str]) -> None:
         if (quorum := trial.cib.get("have-quorum", "0")) != trial.original.get("have-quorum", "0"):
             session.out(f"quorum {str(is_true(quorum)).lower()}")
         before, after = (_status_xml(copy_redacted(cib)).splitlines() for cib in (trial.original, trial.cib))
-        for line in list(difflib.unified_diff(before, after, lineterm=""))[2:]:
-            session.out(line)
+        session.print_lines(list(difflib.unified_diff(before, after, lineterm=""))[2:])
         return
     session.out(_status_xml(copy_redacted(trial.cib)).rstrip("\n"))
 
@@ -231,8 +230,7 @@ def run(session: Session, words: list[str]) -> None:
 
     check_preview_words("cibstatus", "run", words)
     cib = _simulated_status(session).cib
-    for line in plan_of(cib).lines():
-        session.out(line)
+    session.print_lines(plan_of(cib).lines())
     print_scores(session, cib, words)
 
 
@@ -248,8 +246,7 @@ def print_scores(session: Session, cib: Element, words: list[str], silent: tuple
     from hashell.prediction.plan import score_lines
 
     if {"scores", "utilization"} & set(words):
-        for line in score_lines(cib, silent, scores="scores" in words, utilization="utilization" in words):
-            session.out(line)
+        session.print_lines(score_lines(cib, silent, scores="scores" in words, utilization="utilization" in words))
 
 
 def simulate(session: Session, words: list[str]) -> None:

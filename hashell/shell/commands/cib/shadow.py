@@ -334,8 +334,7 @@ def diff(session: Session, words: list[str]) -> None:
         config.obscure = session.obscure_patterns()
     old, new = (config.show_both() for config in configs)
     lines = difflib.unified_diff(old[0].splitlines(), new[0].splitlines(), lineterm="")
-    for line in redact_diff(lines, old, new)[2:]:
-        session.out(line)
+    session.print_lines(redact_diff(lines, old, new)[2:])
 
 
 def reset(session: Session, words: list[str]) -> None:

@@ -32,8 +32,7 @@ _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 
 def show_and_apply(session: Session, plan: Plan) -> None:
     """Print the diff of a planned corosync.conf change, then apply it."""
-    for line in plan.difference:
-        session.out(line)
+    session.print_lines(plan.difference)
     if plan.confs is not None:
         confirm_conf_timing(session, *plan.confs)
     execute_plan(plan, session.tell)

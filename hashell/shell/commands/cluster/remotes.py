@@ -65,8 +65,7 @@ def add(session: Session, words: Arguments) -> ExitCode:
         )
     plan = add_remote.plan(running, found)
     if not words.has("--quiet"):
-        for line in plan.lines():
-            session.out(line)
+        session.print_lines(plan.lines())
     session.confirm(f"Make {found.host.name} a remote node", yes=words.has("--yes"))
     return execute_plan(plan, session.tell)
 
@@ -93,7 +92,6 @@ def remove(session: Session, words: Arguments) -> ExitCode:
         remove_remote.check_absent(running, node, services)
     plan = remove_remote.plan(running, node, host, found, services)
     if not words.has("--quiet"):
-        for line in plan.lines():
-            session.out(line)
+        session.print_lines(plan.lines())
     confirm_removal(session, [node.name], yes=force or words.has("--yes"))
     return execute_plan(plan, session.tell)

@@ -250,8 +250,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
             )
         return ExitCode.OK if found.voter else cluster_join.settle(session.tell, running)
     if not options.quiet:
-        for line in cluster_join.plan(running, options, found).lines():
-            session.out(line)
+        session.print_lines(cluster_join.plan(running, options, found).lines())
     if not found.voter and not found.was_in:
         _confirm_further_node(session, found.contact)
     session.confirm(f"Add {local_hostname()} to cluster {found.text.cluster}", yes=options.yes)

@@ -379,8 +379,7 @@ def ptest(session: Session, words: list[str]) -> None:
                 hint="with this configuration, the cluster would not start, stop or move any resource",
             )
         )
-    for line in plan.lines():
-        session.out(line)
+    session.print_lines(plan.lines())
     print_scores(session, cib, words)
 
 

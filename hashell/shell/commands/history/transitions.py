@@ -98,8 +98,7 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
 
     cib = read_input(one.path)
     session.out(_head(one).rstrip())
-    for line in plan_of(cib, None).lines():
-        session.out(line)
+    session.print_lines(plan_of(cib, None).lines())
     print_scores(session, cib, words, None)
     if "actions" in words:
         return
@@ -191,5 +190,4 @@ def diff(session: Session, words: list[str]) -> None:
     if "html" in words[2:]:
         session.out(difflib.HtmlDiff(wrapcolumn=80).make_table(before, after, words[0], words[1]))
         return
-    for line in difflib.unified_diff(before, after, words[0], words[1], lineterm=""):
-        session.out(line)
+    session.print_lines(difflib.unified_diff(before, after, words[0], words[1], lineterm=""))

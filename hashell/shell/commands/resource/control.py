@@ -147,8 +147,7 @@ def operations(session: Session, words: list[str]) -> None:
     cib = session.cib()
     require_known(cib, words)
     require_visible(cib.root, "the operation history")
-    for line in operation_lines(cib.root, *words[:2]):
-        session.out(line)
+    session.print_lines(operation_lines(cib.root, *words[:2]))
 
 
 def failcount(session: Session, words: list[str]) -> None:
@@ -216,8 +215,7 @@ def scores(session: Session, words: list[str]) -> None:
 
     cib = session.cib().root
     require_visible(cib, "the placement", Hidden.SETTINGS)
-    for line in score_lines(cib):
-        session.out(line)
+    session.print_lines(score_lines(cib))
 
 
 # -- attributes --------------------------------------------------------------------------------------------------

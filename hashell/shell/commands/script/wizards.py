@@ -25,19 +25,16 @@ from hashell.shell.session import Session
 def list_(session: Session, words: list[str]) -> None:
     names_only = "names" in words
     rows = [(name, "" if names_only else load_wizard(name).summary) for name in wizard_names()]
-    for line in format_table(rows, 22, margin=""):
-        session.out(line)
+    session.print_lines(format_table(rows, 22, margin=""))
 
 
 def show(session: Session, words: list[str]) -> None:
     wizard = load_wizard(words[0])
     session.out(f"{wizard.name}: {wizard.summary}\n\n{wizard.about}\n")
-    for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14):
-        session.out(line)
+    session.print_lines(format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14))
     if wizard.preparation:
         session.out("\nprepare=yes also prepares the hosts" + (", and takes:" if wizard.host_parameters else "."))
-        for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.host_parameters), 14):
-            session.out(line)
+        session.print_lines(format_table(((p.name, p.about + _remark(p)) for p in wizard.host_parameters), 14))
     needed = " ".join(f"{p.name}=…" for p in wizard.parameters if p.required)
     session.out(f"\nscript run {wizard.name} {needed}".rstrip())
 

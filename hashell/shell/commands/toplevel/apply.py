@@ -109,8 +109,7 @@ def _describe_plan(plan: api.Plan, *, changed: bool) -> api.Result:
 
 
 def _print_result(session: Session, result: api.Result, *, is_complete: bool) -> None:
-    for line in _format_result(result):
-        session.out(line)
+    session.print_lines(_format_result(result))
     for each in result.diagnostics:
         place = Place(file=each.file, line=each.line, column=each.column)
         session.tell(

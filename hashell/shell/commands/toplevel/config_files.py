@@ -121,8 +121,7 @@ def fmt(session: Session, words: Arguments) -> ExitCode:
         differs = True
         if words.has("--diff"):
             lines = difflib.unified_diff(text.splitlines(), result.splitlines(), path, path, lineterm="")
-            for line in redact_diff(lines, *((each, redact_configuration(each)) for each in (text, result))):
-                session.out(line)
+            session.print_lines(redact_diff(lines, *((each, redact_configuration(each)) for each in (text, result))))
         elif words.has("--check"):
             session.out(f"{path} is not formatted")
         else:

@@ -6,7 +6,10 @@ import argparse
 import os
 import sys
 from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, ClassVar
+
+from lxml import etree
 
 from hashell.model.cib.hidden_parts import Hidden, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
@@ -14,7 +17,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.text.input_limits import MAX_XML_BYTES, InputTooLarge, read_stream
-from hashell.model.text.xml_format import parse_document
+from hashell.model.text.xml_format import parse_document, pretty
 from hashell.model.values.scalars import boolean
 from hashell.system.atomicfile import write_keeping_inode
 from hashell.system.limited_reads import read_file
@@ -152,8 +155,6 @@ def _fail(subject: str, problem: str, advice: str = "", code: ExitCode = ExitCod
 
 
 def _read_input(options: argparse.Namespace) -> _Element:
-    from lxml import etree
-
     from hashell.model.schema import NotACib, UnknownSchema, describe, find_cib_problems, place_of
     from hashell.model.schema.tolerance import simulate_refuses, sort_violations
 
@@ -366,7 +367,6 @@ def _run(options: argparse.Namespace) -> ExitCode:
     if options.xml_file is None and not options.xml_pipe:
         request.silent = _predict_expired_nodes(cib, options.node_fail, options.source)
 
-    from hashell.model.text.xml_format import pretty
     from hashell.prediction.simulator import Simulation
 
     if cib.get("validate-with") == "none":
@@ -394,8 +394,6 @@ def _run_transition(options: argparse.Namespace, request: Request, simulation: S
     """Schedule a transition and execute it if requested. Return False if it could not complete."""
     result = simulation.decide()
     if options.save_graph and result.graph is not None:
-        from hashell.model.text.xml_format import pretty
-
         write_file(options.save_graph, pretty(result.graph))
     if options.save_dotfile:
         write_file(options.save_dotfile, simulation.drawing(options.all_actions))
@@ -415,7 +413,6 @@ def _warn(text: str) -> None:
 
 def write_file(name: str, text: str) -> None:
     """Replace a file atomically, and make it private: CIBs and graphs hold passwords. Raises HashellError."""
-    from contextlib import suppress
     from pathlib import Path
 
     with suppress(OSError):  # another user's file

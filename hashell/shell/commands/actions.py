@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 from lxml.etree import _Element
 
+from hashell.authoring.record_keeping import check_overrides
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.meta_attributes import find_overriding_members
 from hashell.grammar.editable_cib import Cib
@@ -15,6 +16,7 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError, Severity
 from hashell.operations.actions import DECLARATIONS, Action, Edit, edit_copy
 from hashell.operations.commit import commit_edit, make_values_exact
+from hashell.operations.harm import Risk
 from hashell.operations.runner import Runner
 from hashell.shell.session import Session
 
@@ -146,8 +148,6 @@ def confirm_edit(
     if not transient:
         session.connection.approve_change()
     if session.checks_risks:
-        from hashell.authoring.record_keeping import check_overrides
-        from hashell.operations.harm import Risk
         from hashell.operations.risks import find_risks
 
         risks = find_risks(before, after, session.cluster().source, outage=outage)

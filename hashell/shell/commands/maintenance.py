@@ -6,12 +6,17 @@ import shlex
 
 from lxml import etree
 
+from hashell.authoring.record_keeping import describe_outdated_promotion
 from hashell.client.diagnostics import failed
 from hashell.client.host import all_hosts
 from hashell.grammar.edit.meta_attributes import in_maintenance
+from hashell.model.data_records import list_outdated
 from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
+from hashell.model.single_writers import find_multiplier
+from hashell.model.values.scalars import integer
 from hashell.operations.actions import Action
+from hashell.operations.harm import Harm, Risk
 from hashell.shell.commands.actions import run_actions
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
@@ -71,12 +76,6 @@ def action(session: Session, words: list[str]) -> ExitCode:
 
 def _confirm_takeover(session: Session, primitive: etree._Element, what: str, nodes: list[str]) -> list[Hazard]:
     """Return the hazards of starting or promoting a resource on `nodes`. Raises HashellError unless accepted."""
-    from hashell.authoring.record_keeping import describe_outdated_promotion
-    from hashell.model.data_records import list_outdated
-    from hashell.model.single_writers import find_multiplier
-    from hashell.model.values.scalars import integer
-    from hashell.operations.harm import Harm, Risk
-
     name, query = primitive.get("id", ""), session.workspace.config.query
     parent = find_multiplier(query, primitive)
     if what != "promote" and (what != "start" or parent is not None):

@@ -25,6 +25,7 @@ from hashell.model.text.node_names import unknown_node_hint
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.actions import Action
 from hashell.operations.commit import commit_edit
+from hashell.operations.harm import Harm
 from hashell.operations.runner import Runner
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import apply_edit, confirm_edit, run_actions
@@ -133,8 +134,6 @@ def ready(session: Session, words: Arguments) -> None:
 
 def _list_fencing_risks(session: Session, runner: Runner) -> list[str]:
     """Return the risks of a fencing or its confirmation for the prompt, and warn a user who will not be asked."""
-    from hashell.operations.harm import Harm
-
     try:
         risks = [risk.message for risk in runner.find_risks() if risk.harm is not Harm.STOP]
     except HashellError as error:  # a failed prediction must not prevent a fencing

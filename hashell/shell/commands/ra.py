@@ -9,6 +9,8 @@ from hashell.client.diagnostics import failed
 from hashell.grammar.agent_metadata import resolve_agent_name
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.exit_codes import ExitCode
+from hashell.model.options.cluster import PROPERTIES
+from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.shell.output import format_table
 from hashell.shell.session import Session
 
@@ -54,8 +56,6 @@ def info(session: Session, words: list[str]) -> None:
         session.out("\n".join(_property_lines()))
         return
     if words == [_FENCER]:
-        from hashell.model.options.fencing import FENCE_OPTIONS
-
         lines = ["Parameters of every fencing device ([]: default):", "", *map(_describe_option, FENCE_OPTIONS)]
         session.out("\n".join(lines))
         return
@@ -67,8 +67,6 @@ def info(session: Session, words: list[str]) -> None:
 
 def _property_lines() -> list[str]:
     """Return the descriptions of all cluster properties, formatted like agent parameters."""
-    from hashell.model.options.cluster import PROPERTIES
-
     return ["Properties of the cluster ([]: default):", "", *(_describe_option(o) for o in PROPERTIES.values())]
 
 
@@ -79,8 +77,6 @@ def _describe_option(option: Option) -> str:
 
 def property_help(session: Session, words: list[str]) -> None:
     """Print the descriptions of cluster properties, for `property NAME… --help`."""
-    from hashell.model.options.cluster import PROPERTIES
-
     for word in words:
         option = PROPERTIES.get(word.partition("=")[0])
         if option is None:
@@ -90,8 +86,6 @@ def property_help(session: Session, words: list[str]) -> None:
 
 def print_property_names(session: Session) -> None:
     """Print the names of all cluster properties in columns."""
-    from hashell.model.options.cluster import PROPERTIES
-
     _print_columns(session, sorted(PROPERTIES))
 
 

@@ -20,6 +20,7 @@ from hashell.model.query import CibQuery
 from hashell.model.secrets import copy_redacted
 from hashell.model.text.input_limits import MAX_XML_BYTES
 from hashell.model.text.xml_format import parse_document, pretty
+from hashell.model.values.durations import interval_ms
 from hashell.model.values.scalars import boolean, is_true
 from hashell.operations.shadows import with_live_status
 from hashell.prediction.trial_status import TrialStatus
@@ -156,7 +157,6 @@ def op(session: Session, words: list[str]) -> None:
 
     Usage: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order.
     """
-    from hashell.model.values.durations import interval_ms
     from hashell.prediction.injections import parse_injection
     from hashell.shell.commands.resource.control import parse_interval_argument
 

@@ -27,6 +27,7 @@ from hashell.model.diagnostics import HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import redact_diff
 from hashell.model.text.xml_format import pretty
+from hashell.operations.actions import edit_copy
 from hashell.operations.commit import Commit, deliver_secrets, needs_secrets, warn_of_unfit_hosts
 from hashell.operations.shadows import (
     base_path,
@@ -209,7 +210,6 @@ def _replace_configuration(session: Session, path: Path, wanted: etree._Element)
     """
     from hashell.authoring.workspace import Workspace
     from hashell.grammar.checks.exact_values import HOW_TO_KEEP, require_exact_values
-    from hashell.operations.actions import edit_copy
     from hashell.operations.risks import find_maintenance_risks
 
     space = Workspace(session.connection, session)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import chosen_hosts, last_line, read_local_conf, read_local_node_name
+from hashell.client.sources import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.settings import NodeSettings
@@ -77,7 +78,6 @@ def _isolate_host(session: Session) -> None:
 
     The routes are restored even if this process exits.
     """
-
     text, here = read_local_conf(NodeSettings()), read_local_node_name()
     links = text.links().values() if text is not None else []
     others = [address for of_link in links for name, address in of_link.items() if name != here]
@@ -105,7 +105,6 @@ def _isolate_host(session: Session) -> None:
 
 
 def _kill(session: Session, option: str, names: list[str]) -> None:
-    from hashell.client.sources import LiveSource
     from hashell.stack.supervisor.process_cleanup import marked_processes
 
     host = chosen_hosts(session.environ(), names)[0] if names else None

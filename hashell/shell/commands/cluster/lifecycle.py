@@ -12,6 +12,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, chosen_hosts, read_local_conf, read_local_node_name, this_host
 from hashell.client.remote_node import own_remote_node
 from hashell.client.sources import LiveSource, is_running
+from hashell.client.storage_errors import describe_storage_problems
 from hashell.client.voters import nodes_to_ask
 from hashell.deploy import node_control
 from hashell.deploy.peer_cib import fetch_peer_cib
@@ -259,7 +260,6 @@ def _warn_before_stop(session: Session, names: list[str]) -> _Element | None:
     The check gives up after three seconds, so that a hung daemon cannot block the stop. Otherwise it returns the CIB.
     """
     from hashell.client.factory import connect
-    from hashell.client.storage_errors import describe_storage_problems
     from hashell.operations.risks import find_blocked_shutdown, find_shutdown_locks, find_start_alone_resets
     from hashell.status.membership.diagnostics import translate_errors
     from hashell.status.membership.queries import read_membership

@@ -23,6 +23,7 @@ from hashell.operations.actions import edit_copy
 from hashell.operations.commit import commit_workspace
 from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.operations.wait import wait_for_startup
+from hashell.prediction.outages import check_leaves_nothing
 from hashell.shell.commands import corosync
 from hashell.shell.session import Session
 
@@ -121,8 +122,6 @@ class SessionCluster:
         return next((node.state for node in self._session.board().nodes if node.name == name), "unknown")
 
     def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
-        from hashell.prediction.outages import check_leaves_nothing
-
         check_leaves_nothing(cib, node)
 
     def review_deletion(self, cib: etree._Element, node: str) -> None:

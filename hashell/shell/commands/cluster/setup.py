@@ -11,6 +11,7 @@ from typing import cast
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencing.devices import suggest_device_command
 from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
 from hashell.client.sources import LiveSource
 from hashell.client.ssh import Login, parse_users, read_users
@@ -42,6 +43,7 @@ from hashell.shell.commands.cluster.outages import confirm_removal
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.queries import read_members
 
 # The stages that can be run individually. By default, all necessary stages run.
@@ -294,15 +296,11 @@ def replace_node(session: Session, words: Arguments) -> ExitCode:
 
 
 def _read_node_state(cib: etree._Element, name: str) -> str:
-    from hashell.status.dashboard.board_builder import build_board
-
     return next((node.state for node in build_board(cib).nodes if node.name == name), "")
 
 
 def _warn_if_unfenceable(session: Session) -> None:
     """Warn if the existing fence devices do not cover this newly joined node."""
-    from hashell.client.fencing.devices import suggest_device_command
-
     me = local_hostname()
     try:
         if any(node == me and not gap.device for node, gap in session.board().unfenced):

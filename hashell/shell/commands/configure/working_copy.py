@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
+from pathlib import Path
 
 from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
@@ -14,6 +15,7 @@ from hashell.grammar.selectors import select
 from hashell.model.cib.hidden_parts import Hidden, level_of_value, require_visible
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
+from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.text.xml_format import pretty
 from hashell.model.values.scalars import is_true
 from hashell.operations.commit import commit_workspace
@@ -25,6 +27,7 @@ from hashell.shell.commit_preview import preview_if_disruptive, print_plan, warn
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.lease_state import read_expired_node_ids
 from hashell.shell.session import Session
+from hashell.system.atomicfile import write_atomically
 
 # -- objects and their checks ------------------------------------------------------------------------------------
 
@@ -71,8 +74,6 @@ def verify(session: Session, words: list[str]) -> ExitCode:
 
 
 def get_property(session: Session, words: Arguments) -> None:
-    from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
-
     truth = words.has("--true")
     if not words:
         from hashell.shell.commands.ra import print_property_names
@@ -387,9 +388,6 @@ def ptest(session: Session, words: list[str]) -> None:
 
 
 def save(session: Session, words: list[str]) -> None:
-    from pathlib import Path
-
-    from hashell.system.atomicfile import write_atomically
 
     as_xml = words[0] == "xml" and len(words) > 1
     specs, path = words[1 if as_xml else 0 : -1], words[-1]

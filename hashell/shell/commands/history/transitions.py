@@ -15,6 +15,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
 from hashell.shell.command_definitions.cibstatus import PREVIEW_WORDS
 from hashell.shell.commands.cib.cibstatus import print_scores
+from hashell.shell.commands.cib.shadow import import_shadow, shadow_path
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.system.limited_reads import read_file
@@ -109,8 +110,6 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
 
 
 def _save(session: Session, one: PeInput, name: str) -> None:
-    from hashell.shell.commands.cib.shadow import import_shadow, shadow_path
-
     path = shadow_path(session, name)
     if path.exists() and not session.options.force and pretty(read_input(path)) != pretty(read_input(one.path)):
         raise failed(

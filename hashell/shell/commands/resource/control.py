@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.diagnostics import ImpossibleValue
 from hashell.grammar.edit import agent_tracing, meta_attributes, nvpairs
@@ -262,7 +263,6 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
 
     Raises HashellError for an impossible value, unless the user insists on it at a terminal or with -F.
     """
-    from hashell.authoring.cluster_agents import ClusterAgents
     from hashell.grammar.checks.node_lists import check_node_lists
     from hashell.grammar.checks.objects import find_impossible_values
     from hashell.grammar.configuration import Configuration

@@ -12,6 +12,10 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.input_files import read_source
 from hashell.client.diagnostics import UnreadableFile
+from hashell.grammar.configuration import Configuration
+from hashell.grammar.edit.statements import Mode, apply_statements
+from hashell.grammar.parse.parser import CrmParser
+from hashell.model.cib.document import empty_cib
 from hashell.model.diagnostics import Diagnostic, HashellError, Place, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import redact_configuration, redact_diff
@@ -73,9 +77,6 @@ def _check_configuration(session: Session, text: str, file: str, agents: AgentDi
 
 def _check_script(session: Session, text: str, file: str, agents: AgentDirectory) -> list[Diagnostic]:
     """Return the problems of a script, and the risks of its statements up to the first other change."""
-    from hashell.grammar.configuration import Configuration
-    from hashell.grammar.edit.statements import Mode, apply_statements
-    from hashell.model.cib.document import empty_cib
     from hashell.operations.configuration_risks import find_configuration_risks
 
     calls, found = parse_script(text, file, [session.root])
@@ -101,7 +102,6 @@ def _predict_refusals(session: Session, risks: Iterable[Risk], place: Place) -> 
 
 def fmt(session: Session, words: Arguments) -> ExitCode:
     """Reformat configuration files in place, or standard input to standard output for `-`."""
-    from hashell.grammar.parse.parser import CrmParser
     from hashell.grammar.render.formatter import format_text
     from hashell.system.atomicfile import write_atomically
 

@@ -417,13 +417,8 @@ def port_is_free(site: tuple[str, int]) -> bool:
     return True
 
 
-def example(name: str) -> Path:
-    """Return the path of a bundled example script."""
-    return EXAMPLES / name
-
-
 async def _run(console: Console, interactive: bool) -> int:
-    script = example("web-cluster.crm")
+    script = EXAMPLES / "web-cluster.crm"
     site = site_of(script)
     check_machine(_folder(), site[0])
     demo = Demo(_folder(), script, site, console, interactive=interactive)

@@ -17,6 +17,7 @@ import pytest
 from rich.console import Console
 
 from hashell import demo
+from hashell.authoring.example_configs import EXAMPLES
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.process_cleanup import NODE_VARIABLE
@@ -88,7 +89,7 @@ def test_ctrl_c_reaches_only_the_foreground_program(tmp_path: Path) -> None:
 def test_previous_demo_is_deleted(tmp_path: Path) -> None:
     """Changes to the previous demo's cluster could prevent the next demo from completing."""
     EmbeddedCluster(tmp_path / "demo", demo.NODES)._write()
-    found = demo.Demo(tmp_path / "demo", demo.example("web-cluster.crm"), ("127.0.0.100", 8080), Console())
+    found = demo.Demo(tmp_path / "demo", EXAMPLES / "web-cluster.crm", ("127.0.0.100", 8080), Console())
     assert not found.runs()
     found.forget()
     assert not (tmp_path / "demo").exists()
@@ -144,7 +145,7 @@ def test_address_or_port_in_use_is_skipped() -> None:
         taken = somebody.getsockname()[1]
         address, port = demo.find_free_site(("127.0.0.100", taken), lambda address: True)
     assert address == "127.0.0.100" and port > taken
-    script = demo.example("web-cluster.crm")
+    script = EXAMPLES / "web-cluster.crm"
     moved = demo.relocate_site(script.read_text(), ("127.0.0.101", port))
     assert f" port={port} " in moved and "port=8080" not in moved
     assert " ip=127.0.0.101 " in moved and " listenaddress=127.0.0.101 " in moved and "127.0.0.100" not in moved

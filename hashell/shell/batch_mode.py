@@ -126,9 +126,9 @@ class ScriptRun:
 
     def _check(self) -> bool:
         """Print the errors that show without running the script, and return whether there are none."""
-        from hashell.shell.script_files import check_script
+        from hashell.shell.script_files import parse_script
 
-        found = check_script(self._text, self._file, self._levels)
+        _, found = parse_script(self._text, self._file, self._levels)
         if errors := [each for each in found if each.severity is Severity.ERROR]:
             self._session.tell(*errors)
             self._code = self._code or ExitCode.DATAERR

@@ -3,43 +3,32 @@
 from __future__ import annotations
 
 import re
+from typing import NamedTuple
 
-from hashell.lightclass import dataclass
+from hashell.shell.preferences import COLOURS
 
 _KEYWORDS = ("params", "meta", "utilization", "operations", "op", "op_params", "op_meta", "rule", "attributes",
              "docker", "podman", "network", "storage", "port-mapping", "storage-mapping", "select", "to", "read",
              "write", "deny", "date", "and", "or")  # fmt: skip
+_BLACK = 30  #: the ANSI code of the first of `COLOURS`
 _STATEMENT = re.compile(r"^([a-z_]+)( [^\s\\]+)?")
 _KEYWORD = re.compile(rf"(?<![\w=\"-])({'|'.join(_KEYWORDS)})(?= |$)")
 _PAIR = re.compile(r"(?<![\w\"-])([\w.#-]+)=(\"(?:[^\"\\]|\\.)*\"|[^\s\\\"]+)")
 
 
-_CODES = {"black": 30, "red": 31, "green": 32, "yellow": 33, "blue": 34, "magenta": 35, "cyan": 36, "white": 37}
-
-
-@dataclass(frozen=True)
-class Scheme:
+class Scheme(NamedTuple):
     """The ANSI colour codes for the parts of a statement."""
 
-    keyword: int = 36
-    ident: int = 37
-    name: int = 32
-    value: int = 33
-    reference: int = 34
-
-    @classmethod
-    def of(cls, text: str) -> Scheme:
-        """Parse a syntax highlighting colour scheme, or return the default scheme if the text is invalid.
-
-        The text has five comma-separated colour names: for keywords, ids, attribute names, values and references.
-        """
-        found = [_CODES.get(word) for word in text.split(",")]
-        return cls(*(n for n in found if n is not None)) if len(found) == 5 and None not in found else cls()
+    keyword: int
+    ident: int
+    name: int
+    value: int
 
 
-def colour_statements(text: str, scheme: str = "") -> str:
-    """Return configuration text with ANSI colours added."""
-    colours = Scheme.of(scheme)
+def colour_statements(text: str, scheme: str) -> str:
+    """Return configuration text with ANSI colours added. `scheme` is the value of the preference color.scheme."""
+    codes = [_BLACK + COLOURS.index(name) for name in scheme.split(",")]
+    colours = Scheme(*codes[:4])  # only the prompt uses the fifth colour, for references
     return "\n".join(_colour_line(line, colours) for line in text.split("\n"))
 
 

@@ -128,13 +128,11 @@ class _CheckSession(Session):
                 self.tell(*self._parser.parse_words(words).warnings)
 
 
-def check_script(text: str, file: str, levels: Sequence[Level]) -> list[Diagnostic]:
-    """Return the unknown commands, wrong arguments and syntax errors of a script that begins in the given levels."""
-    return parse_script(text, file, levels)[1]
-
-
 def parse_script(text: str, file: str, levels: Sequence[Level]) -> tuple[list[Call], list[Diagnostic]]:
-    """Return the valid commands of a script, and what `check_script` finds. Nothing is run."""
+    """Return the valid commands of a script, and its unknown commands, wrong arguments and syntax errors.
+
+    The script begins in the given levels. Nothing is run.
+    """
     session = _CheckSession()
     session.stack[:] = levels
     if len(levels) == 1 and classify_text(session.root, text) is Kind.CONFIGURE_SCRIPT:

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from hashell.demo import example, port_is_free, site_of
+from hashell.authoring.example_configs import EXAMPLES
+from hashell.demo import port_is_free, site_of
 from hashell.stack.embedded import EmbeddedCluster
 
 
@@ -27,7 +28,7 @@ def clusters(home: Path) -> Iterator[None]:
     """Run one reader at a time, because all use the same address, and stop its clusters afterwards."""
     with open(Path(tempfile.gettempdir()) / f"hashell-example-site-{os.getuid()}", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        address, port = site_of(example("web-cluster.crm"))
+        address, port = site_of(EXAMPLES / "web-cluster.crm")
         if not port_is_free((address, port)):
             pytest.skip(f"{address}:{port} is in use, perhaps by a demo")
         try:

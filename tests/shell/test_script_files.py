@@ -16,7 +16,7 @@ from hashell.shell.command_definitions.root import root_level
 from hashell.shell.command_table import Command, iter_unique_levels
 from hashell.shell.commands.configure import load_command, working_copy
 from hashell.shell.commands.script import wizards
-from hashell.shell.script_files import check_script
+from hashell.shell.script_files import parse_script
 from hashell.shell.session import Session
 from tests.support.hashellcommand import CIB, Hashell
 
@@ -131,7 +131,7 @@ def test_every_example_passes_the_check(cib_file: Path) -> None:
     root = root_level()
     for path, level in iter_unique_levels(root):
         for command in level.commands:
-            assert not check_script("\n".join([*path, command.example]), "example", [root])
+            assert not parse_script("\n".join([*path, command.example]), "example", [root])[1]
 
 
 @pytest.mark.parametrize(

@@ -9,13 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from hashell.demo import example, port_is_free, site_of
+from hashell.authoring.example_configs import EXAMPLES
+from hashell.demo import port_is_free, site_of
 from tests.support.terminal import Terminal
 
 
 @pytest.mark.timeout(600)
 def test_demo_runs_to_its_end_and_cleans_up(tmp_path: Path) -> None:
-    site = site_of(example("web-cluster.crm"))
+    site = site_of(EXAMPLES / "web-cluster.crm")
     if not port_is_free(site):
         pytest.skip(f"{site[0]}:{site[1]} is in use, perhaps by another demo")
     environ = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "XDG_STATE_HOME": str(tmp_path)}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned, failed
 from hashell.client.host import Host, all_hosts
@@ -17,10 +17,10 @@ from hashell.model.secrets import redact_file
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.status.membership import queries
+from hashell.status.membership.diagnostics import translate_errors
+from hashell.status.membership.ring_status import RingView
 from hashell.system.limited_reads import read_text
-
-if TYPE_CHECKING:
-    from hashell.status.membership.ring_status import RingView
 
 T = TypeVar("T")
 
@@ -49,8 +49,6 @@ def find_settings(session: Session) -> NodeSettings:
 
 def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """Run a query of the membership daemon and return its result, converting failures to HashellError."""
-    from hashell.status.membership.diagnostics import translate_errors
-
     with translate_errors():
         return session.run(work)
 
@@ -58,26 +56,24 @@ def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
 def has_fence_race(session: Session) -> bool:
     """Return whether a fence race is possible: two_node is set and neither node delays fencing. Raises HashellError."""
     from hashell.grammar.checks.fence_race import has_fence_race as fence_at_once
-    from hashell.status.membership.queries import read_map
 
     if not fence_at_once(session.cib()) or (settings := find_settings(session)).embedded:
         return False
     key = "quorum.two_node"
-    return str(query_membership(session, read_map(settings, (key,))).get(key)) == "1"
+    return str(query_membership(session, queries.read_map(settings, (key,))).get(key)) == "1"
 
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
-    from hashell.status.membership.queries import node_list
-
-    return {node.name: node.addresses for node in query_membership(session, node_list(find_settings(session))).values()}
+    return {
+        node.name: node.addresses
+        for node in query_membership(session, queries.node_list(find_settings(session))).values()
+    }
 
 
 def list_members(session: Session) -> list[Host]:
     """Return the hosts that are in the membership now. Raises HashellError if no membership daemon answers."""
-    from hashell.status.membership.queries import read_membership
-
-    absent = {each.node for each in session.run(read_membership(LiveSource(find_settings(session)))).absent}
+    absent = {each.node for each in session.run(queries.read_membership(LiveSource(find_settings(session)))).absent}
     members = ring_addresses(session).keys() - absent
     return [host for host in all_hosts(session.environ()) if host.name in members]
 
@@ -140,9 +136,7 @@ def _view(session: Session, settings: NodeSettings) -> RingView:
 
 
 def _print_quorum(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.membership.queries import quorum, read_membership
-
-    found = query_membership(session, quorum(settings))
+    found = query_membership(session, queries.quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
     session.out(f"expected votes: {found.votes.expected}")
     session.out(f"total votes:    {found.votes.total}")
@@ -150,17 +144,16 @@ def _print_quorum(session: Session, settings: NodeSettings) -> None:
     for node in found.nodes:
         votes = found.votes.of.get(node.nodeid, 0)
         session.out(f"  {node.name} ({node.nodeid}): {votes} vote{'s' * (votes != 1)}, {node.state}")
-    if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).is_blocked:
+    if not found.quorate and (membership := session.run(queries.read_membership(LiveSource(settings)))).is_blocked:
         session.out(session.adapt_hint(f"\n{membership.describe_wait()}; see `help Quorum`"))
 
 
 def _print_qdevice(session: Session, settings: NodeSettings) -> None:
     """Print this node's quorum device configuration, and whether the device is voting."""
     from hashell.deploy.corosync.quorum_device import require_device
-    from hashell.status.membership.queries import device_votes
 
     text = require_device(all_hosts(session.environ()))
-    votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, device_votes(settings))]
+    votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, queries.device_votes(settings))]
     net = dict(line.split(": ", 1) for line in text.get("quorum.device.net"))
     session.out(
         "\n".join(
@@ -175,9 +168,7 @@ def _print_qdevice(session: Session, settings: NodeSettings) -> None:
 
 
 def _print_cpg(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.membership.queries import processes
-
-    for one in query_membership(session, processes(settings)):
+    for one in query_membership(session, queries.processes(settings)):
         session.out(f"{one.group:<24} {one.node}  pid {one.pid}")
 
 
@@ -194,9 +185,8 @@ def get(session: Session, words: list[str]) -> None:
     if values := CorosyncText(own_host(session).conf()).get(words[0]):
         session.out("\n".join(values))
         return
-    from hashell.status.membership.queries import read_map
 
-    found = query_membership(session, read_map(find_settings(session), prefix=words[0]))
+    found = query_membership(session, queries.read_map(find_settings(session), prefix=words[0]))
     if not found:
         raise failed(
             f"no key begins with {words[0]} in Corosync's runtime map (cmap)",
@@ -208,23 +198,20 @@ def get(session: Session, words: list[str]) -> None:
 
 def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object]:
     """Return the sections of corosync.conf as the membership daemon has loaded them."""
-    from hashell.status.membership.queries import read_map
-
     sections = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "uidgid.")
-    return [query_membership(session, read_map(settings, prefix=section)) for section in sections]
+    return [query_membership(session, queries.read_map(settings, prefix=section)) for section in sections]
 
 
 def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
     """Raise HashellError if corosync.conf lacks nodes that are members now, unless the user accepts that."""
     from hashell.operations.harm import Harm, Risk
-    from hashell.status.membership.queries import quorum
 
     try:
         listed = CorosyncText(read_text(settings.corosync_conf)).nodes()
     except OSError:
         return  # The daemon reads the file itself.
     kept = {node.get(key) for node in listed for key in ("nodeid", "name", "ring0_addr")}
-    members = (node for node in query_membership(session, quorum(settings)).nodes if node.state == "member")
+    members = (node for node in query_membership(session, queries.quorum(settings)).nodes if node.state == "member")
     if deleted := [node.name for node in members if not kept & {str(node.nodeid), node.name}]:
         message = f"corosync.conf lacks running nodes ({' '.join(deleted)}), and a node that a reload deletes is fenced"
         hint = "restore the file, and use `cluster remove`"
@@ -235,7 +222,6 @@ def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.corosync.conf_updates import TIMING_JUDGED, check_files, restart_hint
     from hashell.shell.timing_warnings import confirm_conf_timing, warn_of_dlm_token
     from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
-    from hashell.status.membership import queries
 
     settings = find_settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}

@@ -2,21 +2,15 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.diagnostics import failed
 from hashell.grammar.agent_metadata import resolve_agent_name
 from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.exit_codes import ExitCode
-from hashell.model.options.cluster import PROPERTIES
+from hashell.model.options.cluster import PROPERTIES, Option
 from hashell.model.options.fencing import FENCE_OPTIONS
 from hashell.shell.output import format_table
 from hashell.shell.session import Session
-
-if TYPE_CHECKING:
-    from hashell.model.options.cluster import Option
-
 
 #: Daemons whose options are properties of the cluster; crmsh explains them as if they were agents.
 _DAEMONS = ("pacemaker-based", "pacemaker-controld", "pacemaker-schedulerd")

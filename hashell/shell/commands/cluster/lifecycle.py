@@ -9,6 +9,7 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.factory import connect
 from hashell.client.host import Host, all_hosts, chosen_hosts, read_local_conf, read_local_node_name, this_host
 from hashell.client.remote_node import own_remote_node
 from hashell.client.sources import LiveSource, is_running
@@ -31,6 +32,8 @@ from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 from hashell.shell.voters import voters_by_id
 from hashell.stack.supervisor.startup_checks import running_pid
+from hashell.status.membership.diagnostics import translate_errors
+from hashell.status.membership.queries import read_membership
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -259,10 +262,7 @@ def _warn_before_stop(session: Session, names: list[str]) -> _Element | None:
 
     The check gives up after three seconds, so that a hung daemon cannot block the stop. Otherwise it returns the CIB.
     """
-    from hashell.client.factory import connect
     from hashell.operations.risks import find_blocked_shutdown, find_shutdown_locks, find_start_alone_resets
-    from hashell.status.membership.diagnostics import translate_errors
-    from hashell.status.membership.queries import read_membership
     from hashell.status.membership.status_collector import read_ring
 
     async def warn() -> _Element:

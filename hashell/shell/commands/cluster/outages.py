@@ -17,6 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.corosync import find_settings, query_membership
 from hashell.shell.session import Session
+from hashell.status.membership.queries import quorum
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -173,8 +174,6 @@ def _read_ring(session: Session) -> RingView:
 
 def _read_quorum(session: Session) -> Quorum:
     """Return the local membership daemon's vote count. Raises HashellError."""
-    from hashell.status.membership.queries import quorum
-
     return query_membership(session, quorum(find_settings(session)))
 
 

@@ -5,8 +5,6 @@ The changes are reverted in the working copy, which then goes through the usual 
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from hashell.authoring.record_keeping import advise_restoring
 from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.undo.change import Change, revert_changes
@@ -18,9 +16,7 @@ from hashell.shell.command_options import Arguments
 from hashell.shell.commands.configure.working_copy import diff
 from hashell.shell.commit_preview import show_plan, warn_of_risks
 from hashell.shell.diagnostics import usage_error
-
-if TYPE_CHECKING:
-    from hashell.shell.session import Session
+from hashell.shell.session import Session
 
 _OPTIONS = ("force", "plan")
 

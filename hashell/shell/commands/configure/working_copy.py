@@ -388,7 +388,6 @@ def ptest(session: Session, words: list[str]) -> None:
 
 
 def save(session: Session, words: list[str]) -> None:
-
     as_xml = words[0] == "xml" and len(words) > 1
     specs, path = words[1 if as_xml else 0 : -1], words[-1]
     space = session.workspace

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING
+
+from lxml.etree import _Element
 
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.diagnostics import Warned, failed
@@ -20,9 +21,6 @@ from hashell.operations.goals import Goal, State
 from hashell.shell.commands.actions import apply_edit, run_actions
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
-
-if TYPE_CHECKING:
-    from lxml.etree import _Element
 
 
 def manage(session: Session, words: list[str]) -> None:

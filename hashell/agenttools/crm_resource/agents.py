@@ -141,7 +141,8 @@ def _build_job(cib: Cib, local: str, action: str, given: argparse.Namespace) -> 
 def _write_result(agent: AgentId, result: OperationResult, given: argparse.Namespace, out: Output) -> None:
     element = out.add("resource-agent-action", **{"action": given.command, "class": agent.klass, "type": agent.type})
     owner = {"rsc": given.resource} if given.resource else {}
-    element.attrib.update(owner)
+    if given.resource:
+        element.set("rsc", given.resource)
     if agent.provider:
         element.set("provider", agent.provider)
     overrides = etree.SubElement(element, "overrides")

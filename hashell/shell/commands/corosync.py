@@ -65,10 +65,8 @@ def has_fence_race(session: Session) -> bool:
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
-    return {
-        node.name: node.addresses
-        for node in query_membership(session, queries.node_list(find_settings(session))).values()
-    }
+    nodes = query_membership(session, queries.node_list(find_settings(session)))
+    return {node.name: node.addresses for node in nodes.values()}
 
 
 def list_members(session: Session) -> list[Host]:

@@ -21,6 +21,7 @@ from hashell.shell.preferences import UNUSED_PREFERENCES, Preferences
 
 if TYPE_CHECKING:
     from hashell.authoring.workspace import Workspace, WorkspaceOptions
+    from hashell.client.sources import Source
     from hashell.grammar.syntax_tree import Statement
     from hashell.history.history_files import Records
     from hashell.model.hazards import Hazard
@@ -60,12 +61,7 @@ class Session(Context):
     """A shell session, passed to every command handler as its first argument."""
 
     def __init__(
-        self,
-        options: Options | None = None,
-        output: Output | None = None,
-        *,
-        interactive: bool = False,
-        root: Level | None = None,
+        self, options: Options | None = None, output: Output | None = None, *, interactive: bool = False
     ) -> None:
         self.options = options or Options()
         self.output = output or Output(self.options.style or "color", self.options.form)
@@ -76,7 +72,7 @@ class Session(Context):
         self.has_raw_quotes = False  # quotes in those arguments have not been parsed yet
         super().__init__(Connection(self.environ, self._warn_if_asked), self.options.accepted)
         self.connection.while_delayed = self._report_stalled_ring
-        self.root = root or root_level()
+        self.root = root_level()
         self.stack: list[Level] = [self.root]
         self.left = False
         self.hides_notes = False
@@ -173,6 +169,10 @@ class Session(Context):
 
     def out(self, text: str = "") -> None:
         self.output.out(text)
+
+    def print_lines(self, lines: Iterable[str]) -> None:
+        for line in lines:
+            self.out(line)
 
     def page(self, text: str) -> None:
         """Print a long text: on a terminal through the pager when it does not fit."""
@@ -388,6 +388,12 @@ class Session(Context):
     def base_environ(self) -> dict[str, str]:
         """Return the environment without CIB_shadow, so that it selects the cluster itself."""
         return {name: value for name, value in self._environ().items() if name != "CIB_shadow"}
+
+    def find_base_source(self) -> Source:
+        """Return the live cluster or CIB file that the session would use without a shadow CIB. Raises HashellError."""
+        from hashell.client.sources import find_source
+
+        return find_source(self.base_environ())
 
     def _environ(self) -> dict[str, str]:
         """Return the process environment, with HASHELL_TALK_TO naming the node to connect to if -N selected one."""

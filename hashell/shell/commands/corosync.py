@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned, failed
 from hashell.client.host import Host, all_hosts
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
@@ -17,10 +17,10 @@ from hashell.model.secrets import redact_file
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
+from hashell.status.membership import queries
+from hashell.status.membership.diagnostics import translate_errors
+from hashell.status.membership.ring_status import RingView
 from hashell.system.limited_reads import read_text
-
-if TYPE_CHECKING:
-    from hashell.status.membership.ring_status import RingView
 
 T = TypeVar("T")
 
@@ -39,8 +39,9 @@ def own_host(session: Session) -> Host:
     return (named or local)[0]
 
 
-def _settings(session: Session) -> NodeSettings:
-    source = find_source(session.base_environ(), session.options.node)
+def find_settings(session: Session) -> NodeSettings:
+    """Return the settings of the node that the session connects to. Raises HashellError for a CIB file."""
+    source = session.find_base_source()
     if not isinstance(source, LiveSource):
         raise HashellError(NeedsLiveCluster(what="querying the membership"))
     return source.settings
@@ -48,42 +49,29 @@ def _settings(session: Session) -> NodeSettings:
 
 def query_membership(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """Run a query of the membership daemon and return its result, converting failures to HashellError."""
-    from hashell.status.membership.diagnostics import translate_errors
-
     with translate_errors():
         return session.run(work)
-
-
-def read_cmap_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
-    """Return the values of cmap keys as text ("" if unset), or None for an embedded cluster."""
-    from hashell.status.membership.queries import read_map
-
-    settings = _settings(session)
-    if settings.embedded:
-        return None
-    found = query_membership(session, read_map(settings, keys))
-    return [str(found.get(key) or "") for key in keys]
 
 
 def has_fence_race(session: Session) -> bool:
     """Return whether a fence race is possible: two_node is set and neither node delays fencing. Raises HashellError."""
     from hashell.grammar.checks.fence_race import has_fence_race as fence_at_once
 
-    return fence_at_once(session.cib()) and read_cmap_values(session, ("quorum.two_node",)) == ["1"]
+    if not fence_at_once(session.cib()) or (settings := find_settings(session)).embedded:
+        return False
+    key = "quorum.two_node"
+    return str(query_membership(session, queries.read_map(settings, (key,))).get(key)) == "1"
 
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """Return each node's addresses from the node list, in link order. Raises HashellError."""
-    from hashell.status.membership.queries import node_list
-
-    return {node.name: node.addresses for node in query_membership(session, node_list(_settings(session))).values()}
+    nodes = query_membership(session, queries.node_list(find_settings(session)))
+    return {node.name: node.addresses for node in nodes.values()}
 
 
 def list_members(session: Session) -> list[Host]:
     """Return the hosts that are in the membership now. Raises HashellError if no membership daemon answers."""
-    from hashell.status.membership.queries import read_membership
-
-    absent = {each.node for each in session.run(read_membership(LiveSource(_settings(session)))).absent}
+    absent = {each.node for each in session.run(queries.read_membership(LiveSource(find_settings(session)))).absent}
     members = ring_addresses(session).keys() - absent
     return [host for host in all_hosts(session.environ()) if host.name in members]
 
@@ -91,23 +79,20 @@ def list_members(session: Session) -> list[Host]:
 def status(session: Session, words: list[str]) -> None:
     usage = "corosync status [ring|quorum|cpg|qdevice|qnetd] [--output-as=text|json|xml]"
     form = session.options.form
-    settings = _settings(session)
+    settings = find_settings(session)
     kind = words[0] if words else "ring"
     parts = {"quorum": _print_quorum, "cpg": _print_cpg, "qdevice": _print_qdevice, "qnetd": _print_qnetd}
     if kind not in ("ring", *parts):
         raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
-        from hashell.status.membership import output_formats
+        from hashell.status.membership.output_formats import status_json, status_text, status_xml
         from hashell.status.membership.peer_views import add_peer_views
 
         view = _view(session, settings)
         if form == "text":
             view = add_peer_views(view, settings)
-        session.out(
-            {"text": output_formats.status_text, "json": output_formats.status_json, "xml": output_formats.status_xml}[
-                form
-            ](view)
-        )
+        render = {"text": status_text, "json": status_json, "xml": status_xml}
+        session.out(render[form](view))
         if form == "text" and len(view.names) > 1 and len(view.members) == 1:
             from hashell.deploy.corosync.removed_nodes import detect_local_removal
 
@@ -127,23 +112,19 @@ def _print_qnetd(session: Session, _settings: NodeSettings) -> None:
 
 
 def tune(session: Session, words: list[str]) -> None:
-    form = session.options.form
     from hashell.model.query import CibQuery
     from hashell.model.query.dlm import uses_dlm
     from hashell.status.membership import output_formats
     from hashell.status.membership.token_proposal import propose
     from hashell.system.cloud import detect_local_cloud
 
-    settings = _settings(session)
+    settings = find_settings(session)
     view, has_dlm = _view(session, settings), False
     with suppress(HashellError):  # a voter has no CIB
         has_dlm = uses_dlm(CibQuery(session.cib().root))
     proposal = propose(view, detect_local_cloud(settings), has_dlm=has_dlm)
-    session.out(
-        {"text": output_formats.tune_text, "json": output_formats.tune_json, "xml": output_formats.tune_xml}[form](
-            proposal
-        )
-    )
+    render = {"text": output_formats.tune_text, "json": output_formats.tune_json, "xml": output_formats.tune_xml}
+    session.out(render[session.options.form](proposal))
 
 
 def _view(session: Session, settings: NodeSettings) -> RingView:
@@ -153,9 +134,7 @@ def _view(session: Session, settings: NodeSettings) -> RingView:
 
 
 def _print_quorum(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.membership.queries import quorum, read_membership
-
-    found = query_membership(session, quorum(settings))
+    found = query_membership(session, queries.quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
     session.out(f"expected votes: {found.votes.expected}")
     session.out(f"total votes:    {found.votes.total}")
@@ -163,17 +142,16 @@ def _print_quorum(session: Session, settings: NodeSettings) -> None:
     for node in found.nodes:
         votes = found.votes.of.get(node.nodeid, 0)
         session.out(f"  {node.name} ({node.nodeid}): {votes} vote{'s' * (votes != 1)}, {node.state}")
-    if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).is_blocked:
+    if not found.quorate and (membership := session.run(queries.read_membership(LiveSource(settings)))).is_blocked:
         session.out(session.adapt_hint(f"\n{membership.describe_wait()}; see `help Quorum`"))
 
 
 def _print_qdevice(session: Session, settings: NodeSettings) -> None:
     """Print this node's quorum device configuration, and whether the device is voting."""
     from hashell.deploy.corosync.quorum_device import require_device
-    from hashell.status.membership.queries import device_votes
 
     text = require_device(all_hosts(session.environ()))
-    votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, device_votes(settings))]
+    votes = {True: "yes", False: "no", None: "not running"}[query_membership(session, queries.device_votes(settings))]
     net = dict(line.split(": ", 1) for line in text.get("quorum.device.net"))
     session.out(
         "\n".join(
@@ -188,14 +166,12 @@ def _print_qdevice(session: Session, settings: NodeSettings) -> None:
 
 
 def _print_cpg(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.membership.queries import processes
-
-    for one in query_membership(session, processes(settings)):
+    for one in query_membership(session, queries.processes(settings)):
         session.out(f"{one.group:<24} {one.node}  pid {one.pid}")
 
 
 def show(session: Session, words: list[str]) -> None:
-    path = _settings(session).corosync_conf
+    path = find_settings(session).corosync_conf
     try:
         session.out(redact_file(read_text(path)).rstrip("\n"))
     except OSError as error:
@@ -207,9 +183,8 @@ def get(session: Session, words: list[str]) -> None:
     if values := CorosyncText(own_host(session).conf()).get(words[0]):
         session.out("\n".join(values))
         return
-    from hashell.status.membership.queries import read_map
 
-    found = query_membership(session, read_map(_settings(session), prefix=words[0]))
+    found = query_membership(session, queries.read_map(find_settings(session), prefix=words[0]))
     if not found:
         raise failed(
             f"no key begins with {words[0]} in Corosync's runtime map (cmap)",
@@ -221,23 +196,20 @@ def get(session: Session, words: list[str]) -> None:
 
 def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object]:
     """Return the sections of corosync.conf as the membership daemon has loaded them."""
-    from hashell.status.membership.queries import read_map
-
     sections = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "uidgid.")
-    return [query_membership(session, read_map(settings, prefix=section)) for section in sections]
+    return [query_membership(session, queries.read_map(settings, prefix=section)) for section in sections]
 
 
 def _confirm_deleted_members(session: Session, settings: NodeSettings) -> None:
     """Raise HashellError if corosync.conf lacks nodes that are members now, unless the user accepts that."""
     from hashell.operations.harm import Harm, Risk
-    from hashell.status.membership.queries import quorum
 
     try:
         listed = CorosyncText(read_text(settings.corosync_conf)).nodes()
     except OSError:
         return  # The daemon reads the file itself.
     kept = {node.get(key) for node in listed for key in ("nodeid", "name", "ring0_addr")}
-    members = (node for node in query_membership(session, quorum(settings)).nodes if node.state == "member")
+    members = (node for node in query_membership(session, queries.quorum(settings)).nodes if node.state == "member")
     if deleted := [node.name for node in members if not kept & {str(node.nodeid), node.name}]:
         message = f"corosync.conf lacks running nodes ({' '.join(deleted)}), and a node that a reload deletes is fenced"
         hint = "restore the file, and use `cluster remove`"
@@ -248,9 +220,8 @@ def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.corosync.conf_updates import TIMING_JUDGED, check_files, restart_hint
     from hashell.shell.timing_warnings import confirm_conf_timing, warn_of_dlm_token
     from hashell.stack.corosyncconf.restart_keys import find_pending_restart_keys
-    from hashell.status.membership import queries
 
-    settings = _settings(session)
+    settings = find_settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     ring = [] if session.options.force else list_members(session)
     check_files(session.tell, all_hosts(session.environ()), known, ring, is_reload=True)

@@ -12,7 +12,6 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.sources import Source, find_source
 from hashell.history import legacy_logs
 from hashell.history.fetcher import FetchResult, Progress
 from hashell.history.history_files import Records, read_input, stored_records
@@ -51,14 +50,9 @@ def session_records(session: Session) -> Records:
 
 def fetch_live_records(session: Session, nodes: Sequence[str] = ()) -> LiveRecords:
     """Fetch the last twelve hours of history from the named nodes, by default from all."""
-    found = live_records(cluster_source(session), session.environ(), nodes)
+    found = live_records(session.find_base_source(), session.environ(), nodes)
     refresh_records(session, found)
     return found
-
-
-def cluster_source(session: Session) -> Source:
-    """Return the location from which to read the cluster's CIB, ignoring any selected shadow CIB."""
-    return find_source(session.base_environ())
 
 
 def refresh_records(session: Session, found: LiveRecords, *, force: bool = False) -> None:
@@ -197,7 +191,8 @@ def _print(session: Session, lines: list[LogLine]) -> None:
         session.page(session.output.wrap_report(text))
 
 
-def _check_nodes(found: Records, words: list[str]) -> list[str]:
+def check_nodes(found: Records, words: list[str]) -> list[str]:
+    """Return the node names unchanged, or raise HashellError if the history lacks one of these nodes."""
     for word in words:
         if isinstance(found, LiveRecords) and word in found.silent:
             raise failed(
@@ -214,7 +209,7 @@ def _check_nodes(found: Records, words: list[str]) -> list[str]:
 
 def log(session: Session, words: list[str]) -> None:
     found = session_records(session)
-    _print(session, found.filter_verbose(found.lines(_check_nodes(found, words), agents=True)))
+    _print(session, found.filter_verbose(found.lines(check_nodes(found, words), agents=True)))
 
 
 def events(session: Session, words: list[str]) -> None:
@@ -239,7 +234,7 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
 
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
     found = session_records(session)
-    nodes = _check_nodes(found, words[bool(how) :])
+    nodes = check_nodes(found, words[bool(how) :])
     secrets = found.list_secrets()
     if how == "log":
         lines = found.events(nodes)

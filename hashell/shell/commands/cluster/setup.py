@@ -11,8 +11,9 @@ from typing import cast
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencing.devices import suggest_device_command
 from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
-from hashell.client.sources import LiveSource, find_source
+from hashell.client.sources import LiveSource
 from hashell.client.ssh import Login, parse_users, read_users
 from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, prerequisites, setup_stages
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
@@ -40,8 +41,9 @@ from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
 from hashell.shell.commands.cluster.outages import confirm_removal
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
-from hashell.shell.diagnostics import WrongArguments, usage_error
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
+from hashell.status.dashboard.board_builder import build_board
 from hashell.status.membership.queries import read_members
 
 # The stages that can be run individually. By default, all necessary stages run.
@@ -103,7 +105,7 @@ def init(session: Session, words: Arguments) -> ExitCode:
     """Create a cluster from this host and the hosts given with -N."""
     if words.has("--embedded") or words.has("--remotes"):
         if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
-            raise setup_usage_error("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
+            raise usage_error("cluster", _USAGE["init"], "an embedded cluster takes only --embedded [N] [--remotes N]")
         return lifecycle.start(session, words)
     options = _options(session, words, "init")
     lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
@@ -227,7 +229,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
     options = _options(session, words, "join")
     lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
     if not options.contact and options.stage not in ("firewalld", "csync2"):
-        raise setup_usage_error("join", "-c is missing: name a node of the cluster to join")
+        raise usage_error("cluster", _USAGE["join"], "-c is missing: name a node of the cluster to join")
     if options.stage in ("firewalld", "csync2"):
         return _run_shared_stage(session, options)
     if options.stage in ("ssh", "ssh_merge"):
@@ -250,8 +252,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
             )
         return ExitCode.OK if found.voter else cluster_join.settle(session.tell, running)
     if not options.quiet:
-        for line in cluster_join.plan(running, options, found).lines():
-            session.out(line)
+        session.print_lines(cluster_join.plan(running, options, found).lines())
     if not found.voter and not found.was_in:
         _confirm_further_node(session, found.contact)
     session.confirm(f"Add {local_hostname()} to cluster {found.text.cluster}", yes=options.yes)
@@ -279,7 +280,7 @@ def replace_node(session: Session, words: Arguments) -> ExitCode:
     if words or not words.has("--cluster-node"):
         problem = "run this on the new host, and name a running node with -c"
         usage = "replace -c HOST [-y] [-i ADDRESS|INTERFACE]…"
-        raise HashellError(WrongArguments(command="cluster.replace", usage=usage, problem=problem))
+        raise usage_error("cluster", usage, problem)
     options, running = _options(session, words, "join"), SessionCluster(session)
     lifecycle.refuse_on_remote_node(session, "cluster replace")
     found = node_replacement.inspect(session.tell, options, _read_node_state)
@@ -295,15 +296,11 @@ def replace_node(session: Session, words: Arguments) -> ExitCode:
 
 
 def _read_node_state(cib: etree._Element, name: str) -> str:
-    from hashell.status.dashboard.board_builder import build_board
-
     return next((node.state for node in build_board(cib).nodes if node.name == name), "")
 
 
 def _warn_if_unfenceable(session: Session) -> None:
     """Warn if the existing fence devices do not cover this newly joined node."""
-    from hashell.client.fencing.devices import suggest_device_command
-
     me = local_hostname()
     try:
         if any(node == me and not gap.device for node, gap in session.board().unfenced):
@@ -363,11 +360,8 @@ def _describe_deletions(session: Session, names: list[str]) -> str:
     except HashellError:
         return ""
     found = [traced for name in names for traced in find_exclusive_references(cib, name)]
-    return (
-        (f", and deletes the objects that concern only {'it' if len(names) == 1 else 'them'}: {' '.join(found)}")
-        if found
-        else ""
-    )
+    pronoun = "it" if len(names) == 1 else "them"
+    return f", and deletes the objects that concern only {pronoun}: {' '.join(found)}" if found else ""
 
 
 @exclusive
@@ -381,7 +375,7 @@ def rename(session: Session, words: list[str]) -> None:
 
 def require_real_host(session: Session) -> None:
     """Raise HashellError unless root runs the command for this host, not for an embedded cluster or a file."""
-    source = find_source(session.base_environ(), session.options.node)
+    source = session.find_base_source()
     if not isinstance(source, LiveSource):
         raise failed(
             "this command needs a live cluster", "unset CIB_file and CIB_shadow", reason="live-cluster-required"
@@ -432,10 +426,6 @@ def ssh_user(session: Session, words: list[str]) -> None:
         session.tell(Warned(message=message, hint=hint))
 
 
-def setup_usage_error(command: str, problem: str) -> HashellError:
-    return HashellError(WrongArguments(command=f"cluster.{command}", usage=_USAGE[command], problem=problem))
-
-
 def parse_options(words: Arguments, command: str) -> Options:
     """Convert the arguments of `init` or `join` to setup options. Raises HashellError if they are invalid."""
     refused = {name: why for names, why in _REFUSED.items() for name in names.split()}
@@ -451,7 +441,7 @@ def parse_options(words: Arguments, command: str) -> Options:
         voter=command == "join" and words.has("--voter"),
     )
     if len(words) > 1:
-        raise setup_usage_error(command, f"'{words[1]}' is not an option")
+        raise usage_error("cluster", _USAGE[command], f"'{words[1]}' is not an option")
     for name, value in words.options:
         if name in _FIELDS:
             options.set_option(_FIELDS[name], value)
@@ -460,7 +450,7 @@ def parse_options(words: Arguments, command: str) -> Options:
         elif name in ("--use-ssh-agent", "--no-use-ssh-agent"):
             options.agent = name == "--use-ssh-agent"
     if options.transport not in ("", "udp", *TRANSPORTS):
-        raise setup_usage_error(command, f"unknown transport '{options.transport}'")
+        raise usage_error("cluster", _USAGE[command], f"unknown transport '{options.transport}'")
     options.settle()
     return options
 

@@ -15,6 +15,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.model.values.dates import format_local_time
 from hashell.shell.command_definitions.cibstatus import PREVIEW_WORDS
 from hashell.shell.commands.cib.cibstatus import print_scores
+from hashell.shell.commands.cib.shadow import import_shadow, shadow_path
 from hashell.shell.commands.history_logs import describe_period, session_records
 from hashell.shell.session import Session
 from hashell.system.limited_reads import read_file
@@ -98,8 +99,7 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
 
     cib = read_input(one.path)
     session.out(_head(one).rstrip())
-    for line in plan_of(cib, None).lines():
-        session.out(line)
+    session.print_lines(plan_of(cib, None).lines())
     print_scores(session, cib, words, None)
     if "actions" in words:
         return
@@ -110,8 +110,6 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
 
 
 def _save(session: Session, one: PeInput, name: str) -> None:
-    from hashell.shell.commands.cib.shadow import import_shadow, shadow_path
-
     path = shadow_path(session, name)
     if path.exists() and not session.options.force and pretty(read_input(path)) != pretty(read_input(one.path)):
         raise failed(
@@ -191,5 +189,4 @@ def diff(session: Session, words: list[str]) -> None:
     if "html" in words[2:]:
         session.out(difflib.HtmlDiff(wrapcolumn=80).make_table(before, after, words[0], words[1]))
         return
-    for line in difflib.unified_diff(before, after, words[0], words[1], lineterm=""):
-        session.out(line)
+    session.print_lines(difflib.unified_diff(before, after, words[0], words[1], lineterm=""))

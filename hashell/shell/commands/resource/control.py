@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING
 
+from lxml.etree import _Element
+
+from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.diagnostics import ImpossibleValue
 from hashell.grammar.edit import agent_tracing, meta_attributes, nvpairs
@@ -19,9 +21,6 @@ from hashell.operations.goals import Goal, State
 from hashell.shell.commands.actions import apply_edit, run_actions
 from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
-
-if TYPE_CHECKING:
-    from lxml.etree import _Element
 
 
 def manage(session: Session, words: list[str]) -> None:
@@ -39,11 +38,6 @@ def maintenance(session: Session, words: list[str]) -> None:
     run_actions(session, Action(f"maintenance-{value}", words[0]))
     ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
     session.report_result(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
-
-
-def active_nodes(session: Session, name: str) -> list[str]:
-    """Return the nodes on which a resource or one of its instances is active."""
-    return list(session.board().places(name))
 
 
 def trace(session: Session, words: list[str]) -> None:
@@ -152,8 +146,7 @@ def operations(session: Session, words: list[str]) -> None:
     cib = session.cib()
     require_known(cib, words)
     require_visible(cib.root, "the operation history")
-    for line in operation_lines(cib.root, *words[:2]):
-        session.out(line)
+    session.print_lines(operation_lines(cib.root, *words[:2]))
 
 
 def failcount(session: Session, words: list[str]) -> None:
@@ -221,8 +214,7 @@ def scores(session: Session, words: list[str]) -> None:
 
     cib = session.cib().root
     require_visible(cib, "the placement", Hidden.SETTINGS)
-    for line in score_lines(cib):
-        session.out(line)
+    session.print_lines(score_lines(cib))
 
 
 # -- attributes --------------------------------------------------------------------------------------------------
@@ -231,6 +223,7 @@ def scores(session: Session, words: list[str]) -> None:
 def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None:
     name, verb, attribute = words[0], words[1], words[2]
     if verb == "set" and len(words) == 4:
+        from hashell.grammar.checks.exact_values import list_misread_values
 
         def work(cib: Cib) -> None:
             nvpairs.set_parameter(cib, name, attribute, words[3], tag=tag)
@@ -238,7 +231,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         check = partial(_check_parameter, session, name) if tag == "instance_attributes" else None
         # A resource that fits on no node stops, which the user may not expect.
         cib = apply_edit(session, work, outage=tag == "utilization", check=check)
-        _warn_of_misread_values(session, cib, name)
+        session.tell(*list_misread_values(cib.root, [cib.resource(name)]))
         if tag != "utilization":
             session.goals.append(Goal(name, State.CONFIGURED))
         pair = nvpairs.find_pair(cib.resource(name), tag, attribute)
@@ -268,7 +261,6 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
 
     Raises HashellError for an impossible value, unless the user insists on it at a terminal or with -F.
     """
-    from hashell.authoring.cluster_agents import ClusterAgents
     from hashell.grammar.checks.node_lists import check_node_lists
     from hashell.grammar.checks.objects import find_impossible_values
     from hashell.grammar.configuration import Configuration
@@ -285,12 +277,6 @@ def _check_parameter(session: Session, name: str, before: _Element, after: _Elem
             session.tell(each)
         elif not (session.is_typed and session.insist(f"{each.text()}. Set it anyway")):
             raise HashellError(each.as_error())
-
-
-def _warn_of_misread_values(session: Session, cib: Cib, name: str) -> None:
-    from hashell.grammar.checks.exact_values import list_misread_values
-
-    session.tell(*list_misread_values(cib.root, [cib.resource(name)]))
 
 
 def meta(session: Session, words: list[str]) -> None:

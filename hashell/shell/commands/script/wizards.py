@@ -25,19 +25,16 @@ from hashell.shell.session import Session
 def list_(session: Session, words: list[str]) -> None:
     names_only = "names" in words
     rows = [(name, "" if names_only else load_wizard(name).summary) for name in wizard_names()]
-    for line in format_table(rows, 22, margin=""):
-        session.out(line)
+    session.print_lines(format_table(rows, 22, margin=""))
 
 
 def show(session: Session, words: list[str]) -> None:
     wizard = load_wizard(words[0])
     session.out(f"{wizard.name}: {wizard.summary}\n\n{wizard.about}\n")
-    for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14):
-        session.out(line)
+    session.print_lines(format_table(((p.name, p.about + _remark(p)) for p in wizard.parameters), 14))
     if wizard.preparation:
         session.out("\nprepare=yes also prepares the hosts" + (", and takes:" if wizard.host_parameters else "."))
-        for line in format_table(((p.name, p.about + _remark(p)) for p in wizard.host_parameters), 14):
-            session.out(line)
+        session.print_lines(format_table(((p.name, p.about + _remark(p)) for p in wizard.host_parameters), 14))
     needed = " ".join(f"{p.name}=…" for p in wizard.parameters if p.required)
     session.out(f"\nscript run {wizard.name} {needed}".rstrip())
 
@@ -131,7 +128,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     session.out(redact_configuration(text).rstrip("\n"))
     session.out()
     try:
-        return apply_text(session, text, wizard.name, commit=commit, secrets=secrets)
+        return _apply_text(session, text, wizard.name, commit=commit, secrets=secrets)
     finally:
         session.drop_workspace()
 
@@ -154,21 +151,13 @@ def _ask_missing(session: Session, wizard: Wizard, given: dict[str, str]) -> Non
                 given[parameter.name] = answer
 
 
-def apply_text(
-    session: Session,
-    text: str,
-    origin: str,
-    *,
-    commit: bool,
-    mode: Mode = Mode.CREATE,
-    secrets: Mapping[str, str] | None = None,
-) -> ExitCode:
+def _apply_text(session: Session, text: str, origin: str, *, commit: bool, secrets: Mapping[str, str]) -> ExitCode:
     """Apply a wizard's configuration statements, preview their effect, and optionally confirm and commit.
 
     `secrets` holds the values of the text's placeholders, by parameter name.
     """
     space = session.workspace
-    space.apply(space.parser.parse_text(text, f"({origin})").check(), mode)
+    space.apply(space.parser.parse_text(text, f"({origin})").check(), Mode.CREATE)
     refused, found = space.findings()
     bad = [d for d in (*refused, *found) if d.severity is Severity.ERROR]
     if not commit or bad:

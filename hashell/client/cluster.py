@@ -285,5 +285,4 @@ class Cluster(ABC):
         raise self._needs_live("waiting for the cluster")
 
     def _needs_live(self, what: str) -> HashellError:
-
         return HashellError(NeedsLiveCluster(what=what))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from hashell.client.diagnostics import Warned
@@ -207,10 +207,8 @@ class Connection:
         self._is_approved = False
         cluster, self.opened = self.opened, None
         if cluster is not None and cluster.live:
-            try:
+            with suppress(HashellError):
                 self.run(cluster.close())
-            except HashellError:
-                pass
 
     def close(self) -> None:
         """Disconnect and stop the event loop."""

@@ -9,7 +9,7 @@ import errno
 import math
 import os
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 
 from lxml import etree
 
@@ -130,6 +130,15 @@ class LiveCluster(Cluster):
         except CibError as error:
             raise self._refusal(error) from None
 
+    @contextlib.asynccontextmanager
+    async def _requesting(self, what: str) -> AsyncIterator[None]:
+        """Convert the failures of a block's requests to the CIB manager into HashellError about `what`."""
+        try:
+            async with self._daemons.translate_errors("the CIB manager", 120):
+                yield
+        except CibError as error:
+            raise self._daemons.explain_result(what, error.rc) from None
+
     def _refusal(self, error: CibError) -> HashellError:
         """Return the user-facing error for a failed CIB read."""
         if error.rc == Rc.SCHEMA_VALIDATION:
@@ -179,30 +188,20 @@ class LiveCluster(Cluster):
         if not commands:
             raise self._daemons.explain_result("the change", Rc.EACCES)
         together = is_feature_set_at_least(old.get("crm_feature_set") or "0", TRANSACTIONS)
-        try:
-            async with self._daemons.translate_errors("the CIB manager", 120):
-                if len(commands) > 1:
-                    for one in commands:
-                        await self._send(one, CallOption.DRYRUN)
-                    if together:
-                        await self._cib.commit(
-                            [
-                                command(
-                                    one.op,
-                                    section=one.section,
-                                    data=one.data,
-                                    call_id=number,
-                                    user=self._cib.user,
-                                    options=one.options | CallOption.TRANSACTION,
-                                )
-                                for number, one in enumerate(commands, 1)
-                            ]
-                        )
-                        return
+        async with self._requesting("the change"):
+            if len(commands) > 1:
                 for one in commands:
-                    await self._send(one)
-        except CibError as error:
-            raise self._daemons.explain_result("the change", error.rc) from None
+                    await self._send(one, CallOption.DRYRUN)
+                if together:
+                    await self._cib.commit([self._build_step(one, number) for number, one in enumerate(commands, 1)])
+                    return
+            for one in commands:
+                await self._send(one)
+
+    def _build_step(self, one: CibCommand, number: int) -> etree._Element:
+        """Return the request for a command that is part of a transaction."""
+        options = one.options | CallOption.TRANSACTION
+        return command(one.op, section=one.section, data=one.data, call_id=number, user=self._cib.user, options=options)
 
     async def _send(self, one: CibCommand, options: CallOption = CallOption.NONE) -> None:
         await self._cib.call(one.op, section=one.section, data=one.data, options=one.options | options)
@@ -227,25 +226,19 @@ class LiveCluster(Cluster):
         await self._set_root_attribute("admin_epoch", str(term), "setting the term")
 
     async def _set_root_attribute(self, name: str, value: str, what: str) -> None:
-        try:
-            async with self._daemons.translate_errors("the CIB manager", 120):
-                await self._cib.modify("cib", etree.Element("cib", {name: value}))
-        except CibError as error:
-            raise self._daemons.explain_result(what, error.rc) from None
+        async with self._requesting(what):
+            await self._cib.modify("cib", etree.Element("cib", {name: value}))
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         status = etree.Element("status")
         state = etree.SubElement(etree.SubElement(status, "tickets"), "ticket_state", id=ticket)
         for name, value in (values or {}).items():
             state.set(name, value)
-        try:
-            async with self._daemons.translate_errors("the CIB manager", 120):
-                if values is None:
-                    await self._cib.delete("status", state)
-                else:
-                    await self._cib.modify("status", status)
-        except CibError as error:
-            raise self._daemons.explain_result(f"ticket {ticket}", error.rc) from None
+        async with self._requesting(f"ticket {ticket}"):
+            if values is None:
+                await self._cib.delete("status", state)
+            else:
+                await self._cib.modify("status", status)
         self.change_count += 1
         await self._note_missing_quorum()
         self._report_caveats()
@@ -472,19 +465,13 @@ class LiveCluster(Cluster):
             await self._require_write_access(place.path, place.deletion_description)
 
     async def _require_write_access(self, xpath: str, what: str) -> None:
-        try:
-            async with self._daemons.translate_errors("the CIB manager", 120):
-                await self._cib.delete_xpath(xpath, CallOption.DRYRUN)
-        except CibError as error:
-            raise self._daemons.explain_result(what, error.rc) from None
+        async with self._requesting(what):
+            await self._cib.delete_xpath(xpath, CallOption.DRYRUN)
 
     async def _delete_duplicates(self, cib: etree._Element, resource: str, node: str, operation: str) -> None:
         for record in () if operation else select_duplicates(cib, resource, node):
-            try:
-                async with self._daemons.translate_errors("the CIB manager", 120):
-                    await self._cib.delete_xpath(record.path)
-            except CibError as error:
-                raise self._daemons.explain_result(f"clearing the history of {record.resource}", error.rc) from None
+            async with self._requesting(f"clearing the history of {record.resource}"):
+                await self._cib.delete_xpath(record.path)
             self.change_count += 1
 
     async def _forget(self, places: list[HistoryPlace]) -> None:

@@ -7,6 +7,8 @@ from contextlib import closing, suppress
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
+from lxml import etree
+
 from hashell.authoring.deletion_checks import deleted_resources
 from hashell.authoring.diagnostics import RecordOverridden
 from hashell.authoring.record_keeping import describe_outdated_promotion
@@ -32,12 +34,11 @@ from hashell.model.values.durations import interval_ms
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import is_true
 from hashell.model.values.scores import INFINITY, score
+from hashell.model.workloads import profile_of
 from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.operations.deletions import build_stopping_cib, plan_stops
 from hashell.operations.goals import Goal, explain_unmet_goal, find_unmet_goals
-from hashell.operations.guests import find_unfit_targets
 from hashell.operations.harm import Harm, Risk
-from hashell.operations.host_risks import find_host_risks
 from hashell.operations.node_loss import request_shutdown
 from hashell.operations.switchover import find_unready_successors
 from hashell.operations.timing import find_timing_risks
@@ -63,6 +64,10 @@ if TYPE_CHECKING:
 _UNMANAGED_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False}
 # The scheduled changes that interrupt a resource without moving it.
 _STOP_VERBS = {"Stop": "stops", "Restart": "restarts"}
+_UNIT_CLASSES = ("systemd", "service", "lsb")
+_NODE_MODES = ("standby", "maintenance")
+#: Seconds for the tests on a host, as in `cluster health`.
+_HOST_SECONDS = 15.0
 
 
 def find_risks(
@@ -174,6 +179,80 @@ def _find_outdated_promotions(before: _Element, after: _Element) -> Iterator[Ris
     if promoted := list_promoted(after):
         for place in sorted(promoted - list_promoted(before)):
             yield Risk.of_data_loss(describe_outdated_promotion(before, records[place]))
+
+
+def find_host_risks(before: _Element, after: _Element, source: Source | None, *, may_log_in: bool) -> Iterator[Risk]:
+    """Yield a hazard for each unsafe host setting that a change makes relevant. Raises HashellError.
+
+    These are a start at boot, and NFS or Samba settings that lose data. A host that cannot be inspected within five
+    seconds gives only a warning. So does each other host without `may_log_in`. Embedded nodes are not checked, because
+    they share one host.
+    """
+    if not isinstance(source, LiveSource) or source.settings.embedded:
+        return
+    if not (summary := _summarize_host_needs(after)) or summary == _summarize_host_needs(before):
+        return
+    from hashell.health.readiness import inspect_new_hazards
+
+    for check in inspect_new_hazards(before, after, source.settings, may_log_in=may_log_in):
+        warning = Warned(message=check.message, hint=check.advice)
+        harm = Harm.DATA_LOSS if check.hazard else Harm.STOP
+        yield Risk(harm, check.message, check.advice, warning=warning, hazard=check.hazard)
+
+
+def _summarize_host_needs(cib: _Element) -> list[object]:
+    """Return all that decides which hosts need which test, so that most commits need not run the scheduler."""
+    query = CibQuery(cib)
+    found: list[object] = []
+    for primitive in query.primitives():
+        agent = query.agent(primitive)
+        if agent.klass in _UNIT_CLASSES or agent.type == "Filesystem" or profile_of(agent).grants_delegations:
+            top = Cib.top_of(primitive)
+            is_managed = query.meta(primitive).flag("is-managed", default=True)
+            directories = query.parameters(primitive).possible("directory")
+            found.append((agent, directories, is_managed, top.get("id"), top.tag, query.is_promotable(top)))
+    if not found:
+        return []
+    rules = (*cib.iterfind("configuration/constraints/*"), *cib.iterfind("configuration/tags/*"))
+    lasting = (each for each in rules if not each.get("id", "").startswith("cli-"))
+    pairs = (pair for pair in cib.iterfind("configuration/nodes//nvpair") if pair.get("name") not in _NODE_MODES)
+    attributes = [(pair.get("name"), pair.get("value")) for pair in pairs]
+    constraints = [etree.tostring(each, with_tail=False) for each in lasting]
+    return [found, constraints, attributes, Cib(cib).node_names(), query.is_enabled("symmetric-cluster")]
+
+
+def find_unfit_targets(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
+    """Yield a hazard for each thing that a guest lacks on the node to which a change moves it. Raises HashellError.
+
+    A failed migration reboots the guest. A node that cannot be inspected, as without root, gives only a note.
+    """
+    if not isinstance(source, LiveSource) or not (moves := _list_guest_moves(after)):
+        return
+    if not (moves := moves - _list_guest_moves(before)):
+        return
+    from hashell.health.context import Context, Scope
+    from hashell.health.host_checks import inspect_hosts
+    from hashell.health.results import State
+
+    with closing(Connection(place=lambda: source)) as connection:
+        context = Context(connection, Scope(peers=False))
+        access = context.connect(sorted({node for _, node in moves}), _HOST_SECONDS)
+        checks = inspect_hosts(context, access, {guest for guest, _ in moves})
+    for check in checks:
+        if check.excludes_node and (check.resource, check.node) in moves:
+            message = f"{check.message}, so its move will fail, and {check.resource} will be shut down or rebooted"
+            yield Risk(Harm.DATA_LOSS, message, Advice("before the move, ") + check.advice, hazard=Hazard.UNFIT_TARGET)
+        elif check.state is State.UNKNOWN:
+            yield Risk(Harm.STOP, f"the target of a guest's move is unchecked: {check.message}")
+
+
+def _list_guest_moves(cib: _Element) -> set[tuple[str, str]]:
+    """Return each running guest that the scheduler would move, with its target node."""
+    query = CibQuery(cib)
+    guests = {each.get("id") for each in query.primitives() if profile_of(query.agent(each)).guest_parameter}
+    changes = plan_of(cib).possible if guests else []
+    moves = ((base_name(each.id), each.target) for each in changes if each.kind in ("Migrate", "Move"))
+    return {(guest, node) for guest, node in moves if guest in guests}
 
 
 def find_fencing_risks(verb: str, node: str, before: _Element, after: _Element) -> Iterator[Risk]:

@@ -21,10 +21,12 @@ from hashell.client.host import Host
 from hashell.client.sources import LiveSource
 from hashell.health import readiness
 from hashell.lightclass import replace
-from hashell.operations import host_risks, risks
+from hashell.operations import risks
+
+find_real_risks = risks.find_host_risks
 
 def find_host_risks(before, after, source, **options):
-    return host_risks.find_host_risks(before, after, LiveSource(replace(source.settings, embedded=False)), **options)
+    return find_real_risks(before, after, LiveSource(replace(source.settings, embedded=False)), **options)
 
 risks.find_host_risks = find_host_risks
 readiness._locate = lambda cib, settings, name: Host(name, settings, local=True)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
+import json
 import os
 import signal
 import time
@@ -24,7 +25,6 @@ from hashell.model.values.durations import readable_interval
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.dbus_client import BusError, BusLost, Call, LibraryBroken, SystemBus
 from hashell.ra.subprocess_runner import RunningProcess
-from hashell.ra.systemd_journal import UnitJournal, read_journal
 from hashell.ra.systemd_shutdown_order import CLUSTER_UNITS, extend_ordering, reload_drop_ins, waits_only_for_cluster
 from hashell.system.atomicfile import write_atomically
 from hashell.system.timeouts import running_timeout
@@ -55,6 +55,12 @@ _DIAGNOSIS_TIMEOUT = 3.0
 #: Seconds before the previous monitor from which a unit's messages may explain its failure.
 _MONITOR_MARGIN = 5.0
 _OUTPUT_LIMIT = 4096
+#: Recovery waits for the journal, so both limits are short. Seconds.
+_SYNC_TIMEOUT, _READ_TIMEOUT = 0.5, 1.5
+_JOURNAL_ENTRIES = 100
+_JOURNAL_LIMIT = 1 << 20
+_JOURNAL_FIELDS = "MESSAGE,PRIORITY,_PID,COMMAND,EXIT_STATUS,JOB_TYPE,UNIT_RESULT"
+_ERROR_PRIORITIES = ("0", "1", "2", "3")
 
 
 @dataclass
@@ -65,6 +71,19 @@ class _UnitWatch:
     name: str
     changed: asyncio.Event
     has_job_ended: bool = False
+
+
+@dataclass(frozen=True)
+class UnitJournal:
+    """A systemd unit's journal messages, with details of the unit's first failed command.
+
+    `setting` is the unit file setting that defines the command, such as `ExecStart`. `status` is the command's exit
+    status.
+    """
+
+    output: str = ""
+    setting: str = ""  #: such as ExecStartPre
+    status: int = 0  #: the exit status or signal number of that command
 
 
 class UnitJobs:
@@ -490,6 +509,55 @@ class UnitJobs:
         return True
 
 
+async def read_journal(journalctl: str, unit: str, since: float) -> UnitJournal:
+    """Read a unit's entries from `since` (epoch seconds) on. The result is empty if the journal is unavailable."""
+    query = [
+        "--quiet",
+        "--all",
+        "--output=json",
+        f"--output-fields={_JOURNAL_FIELDS}",
+        f"--lines={_JOURNAL_ENTRIES}",
+        "--reverse",
+    ]
+    # Unlike --unit, this also finds the errors that systemd logs between fork and exec.
+    matches = [f"_SYSTEMD_UNIT={unit}", "+", f"UNIT={unit}", "_UID=0"]
+    try:
+        await _read_output([journalctl, "--sync"], _SYNC_TIMEOUT)  # the last lines may still be queued
+        argv = [journalctl, *query, f"--since=@{since:.3f}", *matches]
+        newest_first = await _read_output(argv, _READ_TIMEOUT, _JOURNAL_LIMIT)
+    except (OSError, ValueError):
+        return UnitJournal()
+    return _summarize_journal([_parse_journal_entry(line) for line in reversed(newest_first.split("\n"))])
+
+
+def _parse_journal_entry(line: str) -> dict[str, str]:
+    """Parse one line of journalctl's JSON output into its fields; a truncated line yields none.
+
+    Unprintable values arrive as arrays of bytes, and are decoded.
+    """
+    try:
+        return {
+            name: value if isinstance(value, str) else bytes(value or ()).decode(errors="replace")
+            for name, value in json.loads(line).items()
+        }
+    except (ValueError, TypeError, AttributeError):
+        return {}
+
+
+def _summarize_journal(entries: list[dict[str, str]]) -> UnitJournal:
+    lines, setting, status = [], "", 0
+    for entry in entries:
+        message, code = entry.get("MESSAGE", ""), entry.get("EXIT_STATUS", "")
+        if entry.get("_PID") != "1":
+            lines.append(f"ERROR: {message}" if entry.get("PRIORITY") in _ERROR_PRIORITIES else message)
+        elif code.isdecimal():
+            if not status and int(code):
+                setting, status = entry.get("COMMAND", ""), int(code)
+        elif "JOB_TYPE" not in entry and "UNIT_RESULT" not in entry:  # those only repeat the exit reason
+            lines.append(f"INFO: {message}" if entry.get("PRIORITY", "") > "4" else message)
+    return UnitJournal("\n".join(filter(None, lines)), setting, status)
+
+
 def _check_path(path: str, is_program: bool) -> str:
     """Return an error message if a path is inaccessible or a program is not executable, else ""."""
     try:
@@ -531,9 +599,9 @@ async def run_without_bus(systemctl: str, unit: str, job: AgentJob, reason: str)
     is_stopped = False
     with contextlib.suppress(OSError, ValueError):
         if job.action == "stop":
-            await _run_systemctl([systemctl, "stop", "--", unit], job.timeout)
+            await _read_output([systemctl, "stop", "--", unit], job.timeout)
         show = [systemctl, "show", "--property=ActiveState,Job,TasksCurrent", "--", unit]
-        is_stopped = _shows_stopped(await _run_systemctl(show, job.timeout))
+        is_stopped = _shows_stopped(await _read_output(show, job.timeout))
     if not is_stopped:
         return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, reason)
     if job.action == "stop":
@@ -541,8 +609,8 @@ async def run_without_bus(systemctl: str, unit: str, job: AgentJob, reason: str)
     return OperationResult(OcfCode.NOT_INSTALLED, ExecStatus.NOT_INSTALLED, reason)
 
 
-async def _run_systemctl(argv: list[str], timeout: float) -> str:
-    process = RunningProcess.start(argv, env={"PATH": os.defpath}, cwd=Path("/"), limit=_OUTPUT_LIMIT)
+async def _read_output(argv: list[str], timeout: float, limit: int = _OUTPUT_LIMIT) -> str:
+    process = RunningProcess.start(argv, env={"PATH": os.defpath}, cwd=Path("/"), limit=limit)
     return (await process.wait(timeout)).stdout
 
 

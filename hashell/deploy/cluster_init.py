@@ -220,7 +220,7 @@ def plan(
         new=everybody,
         preparations=[
             *(_plan_key_exchange(hosts) if hosts else []),
-            *(_host_preparation_step(host, options) for host in everybody),
+            *map(_host_preparation_step, everybody),
             *(Step("", partial(disable_if_unconfigured, host=host)) for host in everybody),
         ],
         steps=[
@@ -291,10 +291,8 @@ def _plan_key_exchange(hosts: Sequence[Host]) -> list[Step]:
     return [Step(ssh_keys.describe_exchange(", ".join(names), users), exchange)]
 
 
-def _host_preparation_step(host: Host, options: Options) -> Step:
-    return Step(
-        f"create the cluster user and systemd unit on {host.name}, if missing", lambda progress: prepare(progress, host)
-    )
+def _host_preparation_step(host: Host) -> Step:
+    return Step(f"create the cluster user and systemd unit on {host.name}, if missing", partial(prepare, host=host))
 
 
 def _write(here: Host, text: CorosyncText, hosts: Sequence[Host], _tell: ProgressCallback) -> None:

@@ -22,7 +22,7 @@ from hashell.deploy.setup_options import Options
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
-__all__ = ["Survey", "check_port", "refuse", "survey_new_cluster"]
+__all__ = ["Survey", "refuse", "survey_new_cluster"]
 
 _COROSYNC_PORT = 5405  # of link 0; each further link uses the next port
 

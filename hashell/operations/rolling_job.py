@@ -270,10 +270,5 @@ def _names(board: Board, wanted: Callable[[ResourceView], bool]) -> frozenset[st
 
     Clone instance numbers are removed.
     """
-
-    def found() -> Iterator[str]:
-        for resource in board.resources:
-            if resource.kind == "primitive" and not is_fence_agent(resource.agent) and wanted(resource):
-                yield resource.id.partition(":")[0]
-
-    return frozenset(found())
+    primitives = (each for each in board.resources if each.kind == "primitive" and not is_fence_agent(each.agent))
+    return frozenset(each.id.partition(":")[0] for each in primitives if wanted(each))

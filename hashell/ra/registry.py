@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -164,7 +163,7 @@ class AgentRegistry:
         values: list[str] = []
         for name, value in job.params.items():
             if value == PLACEHOLDER and self._secrets is not None:
-                with contextlib.suppress(SecretMissing):
+                with suppress(SecretMissing):
                     values += resolve({name: value}, job.resource, self._secrets).values()
         return values
 

@@ -39,7 +39,7 @@ class LimitedText:
         self._half = limit // 2
         self._head = bytearray()
         self._tail = bytearray()
-        self._dropped = 0
+        self.dropped = 0
 
     def feed(self, data: bytes) -> None:
         room = self._half - len(self._head)
@@ -51,16 +51,12 @@ class LimitedText:
         self._tail += data
         excess = len(self._tail) - self._half
         if excess > 0:
-            self._dropped += excess
+            self.dropped += excess
             del self._tail[:excess]
-
-    @property
-    def dropped(self) -> int:
-        return self._dropped
 
     def text(self) -> str:
         """Return the captured output, with a marker where it was truncated. Undecodable bytes become U+FFFD."""
-        note = f"\n[output truncated: {self._dropped} bytes left out]\n".encode() if self._dropped else b""
+        note = f"\n[output truncated: {self.dropped} bytes left out]\n".encode() if self.dropped else b""
         return (bytes(self._head) + note + bytes(self._tail)).decode("utf-8", "replace").replace("\0", "\ufffd")
 
 

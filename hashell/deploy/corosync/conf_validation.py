@@ -121,7 +121,7 @@ def check_machines(
             warn(progress, f"{reason}; that node's addresses are not checked against corosync.conf, nor is its key")
             continue
         ipv4, ipv6, keys[name] = answer
-        for word, fault in _missing_addresses(conf, wanted[name], [*_parse_fib_trie(ipv4), *_parse_if_inet6(ipv6)]):
+        for word, fault in _missing_addresses(wanted[name], [*_parse_fib_trie(ipv4), *_parse_if_inet6(ipv6)]):
             if (name, word) in known or (wanted[name].label, word) in known:
                 warn(progress, fault.text())
             else:
@@ -237,7 +237,7 @@ def _parse_if_inet6(text: str) -> Iterator[ipaddress.IPv6Network]:
 
 
 def _missing_addresses(
-    conf: Conf, node: ConfNode, own: list[ipaddress.IPv4Network | ipaddress.IPv6Network]
+    node: ConfNode, own: list[ipaddress.IPv4Network | ipaddress.IPv6Network]
 ) -> Iterator[tuple[str, Diagnostic]]:
     """Yield (address, error) for each of a node's corosync.conf addresses that is unresolvable or not its own."""
     for word in node.addresses:
@@ -247,24 +247,14 @@ def _missing_addresses(
                 for entry in socket.getaddrinfo(word, None, type=socket.SOCK_DGRAM)
             }
         except (OSError, ValueError):
-            yield (
-                word,
-                CommandFailed(
-                    message=f"cannot resolve {word}, an address of {node.label}",
-                    hint="give a numeric address, or add the name to /etc/hosts",
-                    reason="no-address",
-                ),
-            )
+            message = f"cannot resolve {word}, an address of {node.label}"
+            hint = "give a numeric address, or add the name to /etc/hosts"
+            yield word, CommandFailed(message=message, hint=hint, reason="no-address")
             continue
         if own and not any(address in network for address in found for network in own):
-            yield (
-                word,
-                CommandFailed(
-                    message=f"{node.label} does not have the address {word}",
-                    hint=f"`ip addr` on {node.label} lists those it has",
-                    reason="wrong-network",
-                ),
-            )
+            message = f"{node.label} does not have the address {word}"
+            hint = f"`ip addr` on {node.label} lists those it has"
+            yield word, CommandFailed(message=message, hint=hint, reason="wrong-network")
 
 
 def uses_key_file(conf: Conf) -> bool:

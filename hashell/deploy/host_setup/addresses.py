@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import errno
+import fcntl
 import re
 import shutil
 import socket
+import struct
 import subprocess
 from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv4Network, ip_address, ip_interface
@@ -88,9 +90,6 @@ def _own_addresses(*, ipv6: bool) -> list[str]:
 
 
 def _interface_address(name: str) -> str:
-    import fcntl
-    import struct
-
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         try:
             answer = fcntl.ioctl(probe.fileno(), 0x8915, struct.pack("256s", name.encode()[:15]))

@@ -304,7 +304,6 @@ class Sbd(Preparation):
 
     def inspect(self) -> None:
         self._devices = list(parse_devices(self.values["devices"].split(",")))
-        self._erased = self.values["erase"].replace(",", " ").split()
 
     def list_packages(self) -> list[str]:
         return ["sbd", "fence-agents-sbd", "pacemaker-common"]

@@ -123,10 +123,6 @@ class NfsDrbd(Preparation):
         return template.format(**{name: shlex.quote(value) for name, value in self.values.items()}, **more)
 
     @property
-    def _erased(self) -> list[str]:
-        return self.values["erase"].replace(",", " ").split()
-
-    @property
     def _path(self) -> str:
         return f"/etc/drbd.d/{self.values['resource']}.res"
 

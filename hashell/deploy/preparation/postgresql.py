@@ -107,10 +107,6 @@ class PostgresqlPaf(Preparation):
         self.port = source.get("port") or _DEFAULT_PORT
 
     @property
-    def _erased(self) -> list[str]:
-        return self.values["erase"].replace(",", " ").split()
-
-    @property
     def _confdir(self) -> str:
         return f"/etc/postgresql/{self.version}/main"
 

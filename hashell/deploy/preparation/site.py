@@ -10,9 +10,9 @@ from typing import TypeVar
 
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.host import Host, last_line, map_hosts
-from hashell.deploy import prerequisites
 from hashell.deploy.host_setup import packages
 from hashell.deploy.host_setup.addresses import is_used
+from hashell.deploy.host_setup.ports import check_port
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, Stage, Task
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic
@@ -133,6 +133,11 @@ class Preparation:
 
     def __init__(self, site: Site, values: Mapping[str, str]) -> None:
         self.site, self.values = site, values
+
+    @property
+    def _erased(self) -> list[str]:
+        """The disks or nodes whose data the user has given up with `erase=`."""
+        return self.values["erase"].replace(",", " ").split()
 
     def inspect(self) -> None:
         """Read the facts that the other methods need."""
@@ -258,7 +263,7 @@ def check_service_port(site: Site, addresses: Mapping[str, str], port: int, prog
         if others := {name for each in listeners for name in re.findall(r'\("([^"]+)"', each)} - {program}:
             message = f"{node.name}: TCP port {port} is in use by {', '.join(sorted(others))}"
             yield problem(message, "stop and disable that service", reason="port-unavailable")
-    yield from prerequisites.check_port(site.hosts, addresses, "tcp", port)
+    yield from check_port(site.hosts, addresses, "tcp", port)
 
 
 def list_addresses_beside(site: Site, address: str) -> dict[str, str]:

@@ -15,7 +15,7 @@ from hashell.deploy.corosync.conf_updates import read_cluster_conf
 from hashell.deploy.host_setup import ssh_keys
 from hashell.deploy.host_setup.addresses import is_port_open, resolve_address
 from hashell.deploy.host_setup.system import open_firewall
-from hashell.deploy.local_cluster import LocalCluster, configuration
+from hashell.deploy.local_cluster import MEMBER_STATES, LocalCluster, configuration
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.remote_nodes import connection_resource, credentials, fencing, remote_host
@@ -78,8 +78,7 @@ class RemoteCandidate:
 
     @property
     def is_done(self) -> bool:
-        there = self.state in ("online", "standby", "maintenance")
-        return self.known and self.is_provisioned and there and not self.credentials.lacking
+        return self.known and self.is_provisioned and self.state in MEMBER_STATES and not self.credentials.lacking
 
 
 # -- checks ------------------------------------------------------------------------------------------------------

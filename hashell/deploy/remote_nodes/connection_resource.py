@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Coroutine
-from typing import Any
 
 from lxml import etree
 
-from hashell.client.cluster import Cluster
 from hashell.client.diagnostics import failed
-from hashell.deploy.local_cluster import LocalCluster
+from hashell.deploy.local_cluster import MEMBER_STATES, LocalCluster
 from hashell.grammar.edit.meta_attributes import set_target_role
 from hashell.grammar.edit.node_references import delete_node_references
 from hashell.grammar.edit.nodes import delete_node
@@ -36,8 +33,8 @@ def wait_online(running: LocalCluster, name: str) -> None:
     """Wait for a remote node to come online. Raises HashellError with the cluster's failure reason."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     running.settle()
-    while (state := running.node_state(name)) not in ("online", "standby", "maintenance"):
-        reason = running.ask(_failure_query(name))
+    while (state := running.node_state(name)) not in MEMBER_STATES:
+        reason = last_failure_reason(running.ask(lambda cluster: cluster.cib()), name)
         if reason or time.monotonic() > deadline:
             raise failed(
                 f"the cluster cannot connect to {name}: {reason or f'it is {state}'}",
@@ -45,13 +42,6 @@ def wait_online(running: LocalCluster, name: str) -> None:
                 reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)
-
-
-def _failure_query(name: str) -> Callable[[Cluster], Coroutine[Any, Any, str]]:
-    async def look(cluster: Cluster) -> str:
-        return last_failure_reason(await cluster.cib(), name)
-
-    return look
 
 
 def last_failure_reason(cib: etree._Element, name: str) -> str:

@@ -56,8 +56,7 @@ def read_credentials(members: Sequence[Host], *, is_in_use: bool = True) -> Cred
     local = local_or_first(members)
     settings = Settings(decode_text(local.read_optional(locate_settings(local)) or b""))
     if paths := settings.certificates:
-        here = local_or_first(members)
-        return Credentials({Path(path): here.read(Path(path)) for path in paths}, dict(zip(CERTIFICATES, paths)))
+        return Credentials({Path(path): local.read(Path(path)) for path in paths}, dict(zip(CERTIFICATES, paths)))
     path = Path(settings.get(KEY) or DEFAULT_KEY)
     keys = map_hosts(members, lambda host: host.read_optional(path))
     having = [(host, key) for host, key in zip(members, keys) if key]

@@ -287,14 +287,13 @@ def _maintenance(progress: ProgressCallback, cluster: MonitoredCluster, ordered:
         change(node_modes.end_maintenance)
         note(progress, "maintenance mode is off again")
 
-    if not ordered.standby:
-        change(partial(node_modes.set_maintenance, turn=RollingMarker("", ordered.work, ordered.by)))
-        note(progress, "the cluster is in maintenance mode: resources keep running but are not recovered")
-    elif cluster.ask(_is_left_in_maintenance):
-        end()
     if ordered.standby:
+        if rolling_markers.in_maintenance(cluster.ask(lambda one: one.cib())):
+            end()
         yield
         return
+    change(partial(node_modes.set_maintenance, turn=RollingMarker("", ordered.work, ordered.by)))
+    note(progress, "the cluster is in maintenance mode: resources keep running but are not recovered")
     try:
         yield
     except BaseException:
@@ -304,10 +303,6 @@ def _maintenance(progress: ProgressCallback, cluster: MonitoredCluster, ordered:
             warn(progress, error.diagnostics[0].text(), error.diagnostics[0].remedy())
         raise
     end()
-
-
-async def _is_left_in_maintenance(cluster: Cluster) -> bool:
-    return rolling_markers.in_maintenance(await cluster.cib())
 
 
 def describe(hosts: Sequence[Host]) -> str:

@@ -119,11 +119,9 @@ def _reboot(host: Host, boot: str) -> None:
     with suppress(HashellError):  # the connection may end before the answer
         host.run("systemctl reboot")
     for _ in attempts(_BOOT_SECONDS, _POLL_SECONDS):
-        try:
+        with suppress(HashellError):  # still rebooting
             if host.run(f"cat {_BOOT}").stdout.decode().strip() not in ("", boot):
                 return
-        except HashellError:
-            pass  # still rebooting
     raise failed(
         f"{host.name} has not come back after {_BOOT_SECONDS / 60:.0f} minutes", "check its console", reason="timed-out"
     )

@@ -67,13 +67,8 @@ def read(settings: NodeSettings) -> RollingJob | None:
 
 def write(settings: NodeSettings, order: RollingJob) -> None:
     """Save the state of a rolling upgrade or migration, so that it can be resumed. Raises HashellError."""
-    try:
-        job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
+    with _writing(_path(settings)):
         write_atomically(_path(settings), json.dumps(asdict(order), indent=2), mode=0o600)
-    except OSError as error:
-        raise failed(
-            f"{_path(settings)} cannot be written: {error.strerror}", "free some space there", reason="cannot-write"
-        ) from None
 
 
 def end(settings: NodeSettings) -> None:
@@ -84,13 +79,8 @@ def end(settings: NodeSettings) -> None:
 def lock_job(settings: NodeSettings) -> Iterator[None]:
     """Hold the local lock that prevents concurrent rolling operations. Raises HashellError if it is taken."""
     path = job_directory(settings) / "lock"
-    try:
-        job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
+    with _writing(path):
         lock = path.open("w")
-    except OSError as error:
-        raise failed(
-            f"{path} cannot be written: {error.strerror}", "free some space there", reason="cannot-write"
-        ) from None
     with lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -106,14 +96,20 @@ def lock_job(settings: NodeSettings) -> Iterator[None]:
 def save_cib(settings: NodeSettings, cib: etree._Element) -> Path:
     """Back up the CIB before a rolling upgrade or migration, and return the path. Raises HashellError."""
     path = job_directory(settings) / "cib-before.xml"
-    try:
-        job_directory(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
+    with _writing(path):
         write_atomically(path, etree.tostring(cib, pretty_print=True), mode=0o600)
-    except OSError as error:
-        raise failed(
-            f"{path} cannot be written: {error.strerror}", "free some space there", reason="cannot-write"
-        ) from None
     return path
+
+
+@contextmanager
+def _writing(path: Path) -> Iterator[None]:
+    """Create a file's directory for a block that writes the file. Raises HashellError instead of OSError."""
+    try:
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        yield
+    except OSError as error:
+        message = f"{path} cannot be written: {error.strerror}"
+        raise failed(message, "free some space there", reason="cannot-write") from None
 
 
 def _path(settings: NodeSettings) -> Path:

@@ -33,12 +33,8 @@ def fencing_devices(cib: etree._Element) -> list[etree._Element]:
 
 def devices_without_target_role(running: LocalCluster) -> list[str]:
     """Return the IDs of the fence_sbd devices that have no explicit target-role."""
-    found = Cib(running.ask(lambda cluster: cluster.cib()))
-    return [
-        e.get("id", "")
-        for e in fencing_devices(found.root)
-        if nvpairs.find_pair(e, "meta_attributes", "target-role") is None
-    ]
+    devices = fencing_devices(running.ask(lambda cluster: cluster.cib()))
+    return [each.get("id", "") for each in devices if nvpairs.find_pair(each, "meta_attributes", "target-role") is None]
 
 
 def hold(running: LocalCluster, names: Sequence[str]) -> None:

@@ -74,10 +74,6 @@ class Disk:
     slots: tuple[str, ...]  #: nodes that use it for sbd
 
 
-def shell_quote(*words: str) -> str:
-    return " ".join(shlex.quote(word) for word in words)
-
-
 def inspect_disk(host: Host, path: str) -> Disk:
     """Inspect a disk on `host`. Raises HashellError if it is not a block device."""
     result = host.run(_INSPECT_SCRIPT.format(disk=shlex.quote(path)))
@@ -127,7 +123,7 @@ def check_programs(hosts: Sequence[Host]) -> None:
 
 def check_watchdog(host: Host, device: str, driver: str) -> str:
     """Return the watchdog driver to load on `host`, or '' if none is needed. Raises HashellError."""
-    there = f"test -e {shell_quote(device)} -a ! -f {shell_quote(device)} -a ! -d {shell_quote(device)}"
+    there = f"test -e {shlex.quote(device)} -a ! -f {shlex.quote(device)} -a ! -d {shlex.quote(device)}"
     if device == "/dev/null":
         raise failed(
             "/dev/null is not a watchdog: a node that hangs would not be reset",
@@ -138,7 +134,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
         return ""
     wanted = driver or (SOFTDOG if device == WATCHDOG else "")
     loaded = f"grep -q '^{wanted.replace('-', '_')} ' /proc/modules && {there}"
-    if wanted and (host.run(loaded).returncode == 0 or host.run(f"modprobe -n {shell_quote(wanted)}").returncode == 0):
+    if wanted and (host.run(loaded).returncode == 0 or host.run(f"modprobe -n {shlex.quote(wanted)}").returncode == 0):
         return wanted
     what = f"no watchdog kernel module {driver}" if driver else f"no watchdog {device}"
     raise failed(
@@ -151,7 +147,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
 
 def load_driver(host: Host, driver: str) -> None:
     """Load a watchdog driver now and at every boot. Raises HashellError."""
-    result = host.run(f"modprobe {shell_quote(driver)}")
+    result = host.run(f"modprobe {shlex.quote(driver)}")
     if result.returncode:
         raise failed(
             f"{host.name}: modprobe {driver}: {last_line(result.stderr)}",
@@ -166,7 +162,7 @@ def load_driver(host: Host, driver: str) -> None:
 
 def create(host: Host, path: str, timeouts: Timeouts) -> str:
     """Initialize a disk for SBD and return its UUID. Raises HashellError."""
-    result = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} {timeouts.options()} create")
+    result = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shlex.quote(path)} {timeouts.options()} create")
     header = inspect_disk(host, path).header if result.returncode == 0 else None
     if header is None:
         raise failed(
@@ -179,17 +175,17 @@ def create(host: Host, path: str, timeouts: Timeouts) -> str:
 
 def dump(host: Host, path: str) -> str:
     """Return the output of `sbd dump` for a disk."""
-    said = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} dump").stdout
+    said = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shlex.quote(path)} dump").stdout
     return said.decode("utf-8", "replace").rstrip()
 
 
 def save(host: Host, path: str) -> bytes:
     """Return a backup of the start of a disk, which initializing the disk for SBD overwrites."""
-    return host.run(f"dd if={shell_quote(path)} iflag=direct bs=1M count={_HEADER_MIB} 2>/dev/null").stdout
+    return host.run(f"dd if={shlex.quote(path)} iflag=direct bs=1M count={_HEADER_MIB} 2>/dev/null").stdout
 
 
 def restore(host: Host, path: str, data: bytes) -> None:
-    host.run(f"dd of={shell_quote(path)} oflag=direct iflag=fullblock bs=4096 conv=notrunc,fsync", data)
+    host.run(f"dd of={shlex.quote(path)} oflag=direct iflag=fullblock bs=4096 conv=notrunc,fsync", data)
 
 
 def free_slots(host: Host, path: str, names: Sequence[str]) -> None:
@@ -197,12 +193,12 @@ def free_slots(host: Host, path: str, names: Sequence[str]) -> None:
 
     See docs/protocols/sbd.md 1.2.
     """
-    listed = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shell_quote(path)} list").stdout.decode("utf-8", "replace")
+    listed = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {shlex.quote(path)} list").stdout.decode("utf-8", "replace")
     gone = {name.lower() for name in names}
     for number, name in re.findall(r"^(\d+)\t([^\t]+)\t", listed, re.MULTILINE):
         if name.lower() in gone:
             host.run(
-                f"dd if=/dev/zero of={shell_quote(path)} bs=$(blockdev --getss {shell_quote(path)}) "
+                f"dd if=/dev/zero of={shlex.quote(path)} bs=$(blockdev --getss {shlex.quote(path)}) "
                 f"seek={1 + 2 * int(number)} count=2 oflag=direct conv=notrunc,fsync"
             )
 

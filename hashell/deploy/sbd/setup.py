@@ -111,12 +111,11 @@ def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
     `watchdog` is a device path, a kernel driver name, or "" to keep the configured device. Raises HashellError if a
     host lacks the watchdog.
     """
-    variables = Variables(setup.settings)
     driver = "" if watchdog.startswith("/") else watchdog
-    device = watchdog if watchdog.startswith("/") else variables.get("SBD_WATCHDOG_DEV", host_operations.WATCHDOG)
+    configured = Variables(setup.settings).get("SBD_WATCHDOG_DEV", host_operations.WATCHDOG)
+    device = watchdog if watchdog.startswith("/") else configured
     drivers = {host.name: host_operations.check_watchdog(host, device, driver) for host in hosts}
-    variables.set("SBD_WATCHDOG_DEV", device)
-    return replace(setup, settings=str(variables), drivers={name: d for name, d in drivers.items() if d})
+    return replace(_with_values(setup, SBD_WATCHDOG_DEV=device), drivers={name: d for name, d in drivers.items() if d})
 
 
 def inspect_disks(progress: ProgressCallback, hosts: Sequence[Host], devices: Sequence[str], setup: Setup) -> Setup:

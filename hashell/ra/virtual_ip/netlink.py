@@ -16,7 +16,6 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from types import TracebackType
 from typing import Self
 
 Address = IPv4Address | IPv6Address
@@ -99,16 +98,11 @@ class Netlink:
     def __enter__(self) -> Self:
         self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, self._protocol)
         self._socket.settimeout(_LOST)
-        try:
-            # Let the kernel filter dumps. Older kernels return everything.
+        with suppress(OSError):  # Let the kernel filter dumps. Older kernels return everything.
             self._socket.setsockopt(_SOL_NETLINK, _STRICT, 1)
-        except OSError:
-            pass
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_exception: object) -> None:
         self._socket.close()
 
     def get_interface(self, which: str | int) -> NetworkInterface:

@@ -2,11 +2,10 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.deploy import prerequisites
 from hashell.deploy.preparation import site
 
 
 @pytest.fixture(autouse=True)
 def no_network(monkeypatch):
     monkeypatch.setattr(site, "is_used", lambda address: address == "192.0.2.99")
-    monkeypatch.setattr(prerequisites, "check_port", lambda *arguments: [])
+    monkeypatch.setattr(site, "check_port", lambda *arguments: [])

@@ -9,14 +9,14 @@ from pathlib import Path
 from lxml.etree import _Element as Element
 
 from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
-from hashell.client.secrets.inventory import Inventory, find_holders
+from hashell.client.secrets.inventory import Inventory, find_holders, find_users
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.client.secrets.updates import Update
 from hashell.client.secrets.value_reader import read_value, validate_value
 from hashell.client.sources import LiveSource
 from hashell.deploy.secrets.cluster_secrets import ClusterSecrets, refuse_fencing_newline
 from hashell.grammar.editable_cib import Cib
-from hashell.model.cib.secret_references import Secret, find_ban, is_portable, remove_ban, required_secrets
+from hashell.model.cib.secret_references import Secret, is_portable, remove_ban, required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import HIDDEN, has_secrets
 from hashell.operations.context import Context
@@ -79,8 +79,8 @@ class SecretSync:
                 context.tell(Note(message="this is a CIB file, so no secret is compared or copied"))
             return
         nodes = Nodes.find(after, source.settings)
-        had, needed = (_find_users(cib, nodes) for cib in (before, after))
-        new = [secret for secret, users in needed.items() if not users <= had.get(secret, set())]
+        had, needed = (find_users(cib, nodes, required_secrets(cib)) for cib in (before, after))
+        new = [secret for secret, users in needed.items() if not set(users).issubset(had.get(secret, ()))]
         if new and context.connection.is_local:
             raise failed(
                 f"secret {new[0]} must be copied to the nodes, which a request over the network is not allowed to do",
@@ -156,10 +156,3 @@ def commit_with_secrets(
         validate_value(value)
     with ClusterSecrets(context.connection, source.settings, context.tell).lock():
         SecretSync(context, before, after, secrets).deliver(commit)
-
-
-def _find_users(cib: Element, nodes: Nodes) -> dict[Secret, set[str]]:
-    holders = find_holders(cib, nodes, required_secrets(cib))
-    return {
-        secret: {node for node in names if find_ban(cib, secret, node) is None} for secret, names in holders.items()
-    }

@@ -12,12 +12,12 @@ from lxml.etree import _Element as Element
 
 from hashell.client.connection import Connection
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.secrets.inventory import OK, Inventory, find_holders
+from hashell.client.secrets.inventory import OK, Inventory, find_users
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.client.secrets.updates import Update
 from hashell.client.sources import LiveSource
 from hashell.lightclass import replace
-from hashell.model.cib.secret_references import Secret, add_ban, find_ban, find_owner, is_online, required_secrets
+from hashell.model.cib.secret_references import Secret, add_ban, find_owner, is_online, required_secrets
 from hashell.model.diagnostics import Diagnostic
 
 
@@ -46,7 +46,8 @@ class SecretDelivery:
         If copying or committing fails, the nodes' previous secret files are restored.
         """
         self._check_reused_names()
-        had, needs = self._find_users(self._old, self._before), self._find_users(self._new, self._after)
+        had = find_users(self._old, self._nodes, self._before)
+        needs = find_users(self._new, self._nodes, self._after)
         lacking = {secret: [n for n in nodes if n not in had.get(secret, ())] for secret, nodes in needs.items()}
         origins = {secret: self._find_origins(secret) for secret, nodes in lacking.items() if nodes}
         sources = {origin: had[origin] for found in origins.values() for origin in found}
@@ -85,10 +86,6 @@ class SecretDelivery:
                 if len({value for one in both for value in inventory.values(one).values()}) != 1:
                     message = f"secret {secret} would keep its stored value instead of taking {former[pair]}"
                     self._refuse_or_warn(message, secret, allow=False)
-
-    def _find_users(self, cib: Element, secrets: Mapping[Secret, str]) -> dict[Secret, list[str]]:
-        holders = find_holders(cib, self._nodes, secrets)
-        return {secret: [n for n in nodes if find_ban(cib, secret, n) is None] for secret, nodes in holders.items()}
 
     def _find_origins(self, secret: Secret) -> list[Secret]:
         """Return the secret parameters of the old CIB that can supply the value for `secret` in the new CIB.

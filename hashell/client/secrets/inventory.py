@@ -25,6 +25,12 @@ def find_holders(cib: etree._Element, nodes: Nodes, secrets: Collection[Secret])
     return {secret: [*nodes.members, *remote_nodes_needing(cib, secret)] for secret in secrets}
 
 
+def find_users(cib: etree._Element, nodes: Nodes, secrets: Collection[Secret]) -> dict[Secret, list[str]]:
+    """Map each secret parameter to those of its holders from which its resource is not banned for lack of it."""
+    holders = find_holders(cib, nodes, secrets)
+    return {secret: [n for n in names if find_ban(cib, secret, n) is None] for secret, names in holders.items()}
+
+
 class Inventory:
     """A snapshot of the secret files on the nodes that need them, read in parallel.
 

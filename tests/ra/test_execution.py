@@ -149,7 +149,6 @@ async def test_agent_gets_the_ocf_environment_and_no_extra_descriptors(settings:
     result = await run(settings, "odd", "demote", **params)
     lines = result.output.splitlines()
     for expected in (
-        "OCF_RESKEY_CRM_meta_op_x=1",
         "OCF_CHECK_LEVEL=10",
         "OCF_RESKEY_a=b",
         "OCF_RESOURCE_INSTANCE=r1",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.authoring.edit_rollback import revert_resources
+from hashell.authoring.workspace import revert_resources
 from hashell.model.cib.merge import are_elements_equal, merge
 
 

@@ -19,9 +19,8 @@ from hashell.authoring.forms.catalogue import CatalogueEntry, list_catalogue
 from hashell.authoring.forms.constraints.sentence import MORE, Sentence, load_sentence, new_sentence
 from hashell.authoring.forms.factory import WIZARD, form_of, new_form
 from hashell.authoring.forms.field import Field
-from hashell.authoring.forms.form import Form
+from hashell.authoring.forms.form import Form, label, sections
 from hashell.authoring.forms.resources import resource_form
-from hashell.authoring.forms.sections import label, sections
 from hashell.client.diagnostics import failed
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.fields import AFTER, NEEDS, PREFERS, WITH

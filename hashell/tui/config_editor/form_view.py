@@ -16,8 +16,7 @@ from textual.widget import Widget
 from textual.widgets import Input, Static
 
 from hashell.authoring.forms.field import Field
-from hashell.authoring.forms.form import Form, find_field_errors
-from hashell.authoring.forms.sections import Section, label, sections
+from hashell.authoring.forms.form import Form, Section, find_field_errors, label, sections
 from hashell.model.diagnostics import HashellError
 from hashell.tui.config_editor.key_bindings import with_editor_keys
 from hashell.tui.config_editor.object_editor import Editor

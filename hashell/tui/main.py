@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import os
 import re
+import select
 import shlex
+import signal
 import sys
 import termios
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -21,6 +25,8 @@ _EPILOG = """\
 By default, the monitor shows this host's running cluster, the file in CIB_file, or a running embedded node.
 Press `?` in the monitor for its keys. With --once, crm_mon's options select what is printed.
 """
+# Seconds allowed for a graceful exit after the terminal has closed.
+_EXIT_TIMEOUT = 10.0
 
 
 def _public_url(text: str) -> str:
@@ -203,6 +209,25 @@ def disable_flow_control(terminal: int) -> Iterator[None]:
         termios.tcsetattr(terminal, termios.TCSADRAIN, before)
 
 
+def exit_on_hangup(source: int) -> None:
+    """Start a thread that makes this process exit gracefully when the other end of a file descriptor closes.
+
+    The terminal normally notifies the monitor when the user has gone. The monitor can miss that
+    notification while it is starting or is blocked in a write. Without this thread, it would then run in a busy loop
+    forever.
+    """
+    threading.Thread(target=_wait_for_hangup, args=(source,), name="hashell-seen", daemon=True).start()
+
+
+def _wait_for_hangup(source: int) -> None:
+    closed = select.poll()
+    closed.register(source, 0)  # POLLHUP is reported regardless of the mask
+    closed.poll()
+    os.kill(os.getpid(), signal.SIGHUP)
+    threading.Event().wait(_EXIT_TIMEOUT)
+    os._exit(1)
+
+
 def main(argv: list[str]) -> int:
     """Run the monitor. Returns the exit code."""
     try:
@@ -227,8 +252,6 @@ def main(argv: list[str]) -> int:
             print("error: the monitor needs a terminal (to print the status: hashell monitor --once)", file=sys.stderr)
             return int(ExitCode.USAGE)
         if sys.stdin.isatty():
-            from hashell.tui.terminal_hangup import exit_on_hangup
-
             exit_on_hangup(sys.stdin.fileno())
         on_screen = not options.plain
         with disable_flow_control(sys.stdin.fileno()) if on_screen else contextlib.nullcontext():

@@ -17,7 +17,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.operations.actions import Action
 from hashell.tui.app import Monitor
 from hashell.tui.cluster_changes.executor import ProgressCallback
-from hashell.tui.config_editor.pages import FencingScreen
+from hashell.tui.config_editor.fencing_page import FencingScreen
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.history.screen import HistoryScreen
 from hashell.tui.key_bindings import COMMANDS, TABS, help_lines, replace_commands_with_keys, with_key

@@ -15,7 +15,7 @@ from hashell.tui.config_editor.conflict_dialog import ConflictDialog
 from hashell.tui.config_editor.form_view import FormView
 from hashell.tui.config_editor.review import Review
 from hashell.tui.config_editor.screen import Studio
-from hashell.tui.draft.conflicts import DraftConflict
+from hashell.tui.draft.changes import DraftConflict
 from hashell.tui.screens.dialogs import Confirm, TypeName
 from tests.tui.config_editor.desk import cib_file, monitor, shown, studio
 from tests.tui.stage import Stage, key_event, press, until

@@ -12,7 +12,7 @@ from textual.screen import ModalScreen
 from textual.widgets import Label, Static
 
 from hashell.tui.config_editor.colours import difference_text
-from hashell.tui.draft.conflicts import DraftConflict
+from hashell.tui.draft.changes import DraftConflict
 from hashell.tui.type_ahead import ConfirmationMixin
 from hashell.tui.widgets.key_hints import KeyHints
 

@@ -20,11 +20,11 @@ from hashell.grammar.editable_cib import object_id
 from hashell.model.diagnostics import HashellError
 from hashell.tui.config_editor.add_dialog import AddDialog, agents_of
 from hashell.tui.config_editor.constraint_editor import ConstraintEditor
-from hashell.tui.config_editor.fencing_page import FencingPage
+from hashell.tui.config_editor.fencing_page import FencingPage, FencingScreen
 from hashell.tui.config_editor.form_view import FormView
+from hashell.tui.config_editor.graph_view import GraphScreen
 from hashell.tui.config_editor.layout import StudioBase
 from hashell.tui.config_editor.object_editor import Editor
-from hashell.tui.config_editor.pages import FencingScreen, GraphScreen
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.tree import RULES, SERVICES, Entry
 from hashell.tui.screens.dialogs import if_answered

@@ -23,7 +23,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.prediction.impact import format_name_list
 from hashell.status.dashboard.board_builder import build_board
-from hashell.tui.draft.conflicts import DraftConflict
+from hashell.tui.draft.changes import DraftConflict
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.store import ResumedDraft
 from hashell.tui.draft.tree import Entry, outline

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import ClassVar
 
 from lxml import etree
+from textual import on
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.containers import Vertical
 from textual.message import Message
+from textual.screen import Screen
 from textual.widgets import Static
 
 from hashell.client.fencing.device_check import FenceTest
@@ -27,6 +30,8 @@ from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 from hashell.model.values.dates import format_local_time
 from hashell.prediction.impact import format_name_list
 from hashell.status.dashboard.problem import abbreviate_names
+from hashell.tui.cluster_view import ClusterView
+from hashell.tui.panes.header import Heading
 from hashell.tui.themes import palette
 from hashell.tui.widgets.grid import Grid, Row
 from hashell.tui.widgets.key_hints import KeyHints
@@ -254,3 +259,29 @@ def _failed_device_warning(failed: Mapping[str, str]) -> str:
     return (
         f"Fencing of {format_name_list([*failed])} is in doubt: {format_name_list(devices)} failed." if failed else ""
     )
+
+
+class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None]):
+    """The fencing screen. Its result is a request to edit or add a device or to enable fencing, or None."""
+
+    BINDINGS: ClassVar = [Binding("escape,q,F", "dismiss", "Back")]
+
+    def __init__(self, view: ClusterView, cib: etree._Element, ask: DeviceTester | None) -> None:
+        super().__init__()
+        self._view, self._cib, self._ask = view, cib, ask
+
+    def compose(self) -> ComposeResult:
+        yield Heading(self._view, "Fence devices by node")
+        yield FencingPage(self._cib, self._ask)
+
+    def show(self, cib: etree._Element) -> None:
+        """Redraw the fencing screen from `cib`, after the edited configuration or the cluster status changed."""
+        self._cib = cib
+        for page in self.query(FencingPage):
+            page.show(cib)
+
+    @on(FencingPage.Chosen)
+    @on(FencingPage.Wanted)
+    @on(FencingPage.SwitchedOn)
+    def _return_request(self, event: FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn) -> None:
+        self.dismiss(event)

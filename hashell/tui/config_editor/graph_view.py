@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import ClassVar
+
 from lxml import etree
 from rich.segment import Segment
 from rich.style import Style
@@ -11,13 +13,17 @@ from textual.binding import Binding
 from textual.containers import Vertical
 from textual.geometry import Region, Size
 from textual.message import Message
+from textual.screen import Screen
 from textual.scroll_view import ScrollView
 from textual.strip import Strip
 from textual.widgets import Static
 
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.dependencies import sentences_in
+from hashell.model.cib.merge import are_elements_equal
+from hashell.tui.cluster_view import ClusterView
 from hashell.tui.config_editor.constraint_graph.drawing import Drawing, DrawnEdge, GraphItem, draw
+from hashell.tui.panes.header import Heading
 from hashell.tui.themes import palette
 from hashell.tui.widgets.key_hints import KeyHints
 
@@ -275,3 +281,27 @@ class GraphView(Vertical):
         self.query_one("#graph-rules", Static).update(
             "\n".join(lines) or f"{canvas.subject} has no order or colocation constraints"
         )
+
+
+class GraphScreen(Screen[str]):
+    """The constraint graph screen, starting at the object `wanted`. Its result is the id to edit, or ''."""
+
+    BINDINGS: ClassVar = [Binding("escape,q,G", "dismiss('')", "Back")]
+
+    def __init__(self, view: ClusterView, config: Configuration, wanted: str = "") -> None:
+        super().__init__()
+        self._view, self._config, self._wanted = view, config, wanted
+
+    def compose(self) -> ComposeResult:
+        yield Heading(self._view, "Constraint graph")
+        yield GraphView(self._config, self._wanted)
+
+    def show(self, config: Configuration) -> None:
+        """Redraw the graph if the configuration has changed. Status changes are ignored."""
+        before, self._config = self._config, config
+        if not are_elements_equal(before.configuration, config.configuration):
+            for graph in self.query(GraphView):
+                graph.show(config)
+
+    def on_graph_view_chosen(self, event: GraphView.Chosen) -> None:
+        self.dismiss(event.subject)

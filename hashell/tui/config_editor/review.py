@@ -22,17 +22,20 @@ from textual.widgets import Static
 
 from hashell.client.cib_commands import is_acl_filtered
 from hashell.client.diagnostics import UNREACHABLE_CODES, Conflict, NoAnswer, failed
+from hashell.client.factory import connect
 from hashell.client.sources import FileSource, LiveSource, Source
+from hashell.client.transition_progress import Deadline, follow_transition
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.diagnostics import HashellError
 from hashell.model.hazards import Hazard
 from hashell.operations.fencing import FencingWatch
 from hashell.operations.harm import NO_QUORUM, find_named_hazards
 from hashell.prediction.forecast import Forecast
+from hashell.status.dashboard.board_builder import build_board
+from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.membership.lease_view import read_expired_leases
 from hashell.tui.cluster_changes.lockout import Lockout, describe_lockout, fenced_local_node, ssh_server_address
 from hashell.tui.cluster_view import ClusterView
-from hashell.tui.config_editor.commit_progress import new_problems, wait_for_commit
 from hashell.tui.config_editor.conflict_dialog import ConflictDialog
 from hashell.tui.config_editor.draft_worker import DraftWorker
 from hashell.tui.config_editor.file_dialog import saved_message
@@ -46,7 +49,8 @@ from hashell.tui.config_editor.review_text import (
 from hashell.tui.config_editor.scheduler_preview import ACL_RESTRICTED_FORECAST, SimulationProcess
 from hashell.tui.draft.draft import Draft, Finding
 from hashell.tui.draft.unstartable_resources import with_unstartable_stopped
-from hashell.tui.panes.title_bar import Heading
+from hashell.tui.key_bindings import key_for
+from hashell.tui.panes.header import Heading
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
 from hashell.tui.screens.dialogs import Confirm
 from hashell.tui.screens.pages import Page
@@ -74,6 +78,10 @@ _PREVIEW_UNSEEN = "The preview was updated after you pressed y. Read it, then pr
 _READING_KEYS = "↑↓ Scroll  Esc Back to the draft"
 _KEYS = f"y {{}}  w What if a node is lost  {_READING_KEYS}"
 _DONE_KEYS = "↑↓ Scroll  Esc Back to the configuration"
+_MAIN_VIEW_KEYS = "(These keys work in the main view: Esc Esc returns there.{})"
+_UNDO = " z there rolls the change back."
+# Timeout for applying a change, unless operations are still within their own timeouts.
+_APPLY_SECONDS = 600.0
 
 
 class Review(ConfirmationMixin, Screen[None]):
@@ -529,3 +537,29 @@ class Review(ConfirmationMixin, Screen[None]):
             self.notify("cannot close the review: the change is still in progress", severity="warning")
             return
         self.dismiss()
+
+
+async def wait_for_commit(source: Source, before: etree._Element, tell: Callable[[str], None]) -> list[str]:
+    """Wait until the cluster is idle, and return the problems that are new since `before`. Raises HashellError.
+
+    `tell` receives progress messages.
+    """
+    async with connect(source) as cluster:
+        if not cluster.live:
+            return []
+        deadline = Deadline(_APPLY_SECONDS)
+        is_idle = await follow_transition(cluster, deadline, on_operations=tell)
+        late = [] if is_idle else [f"the cluster is still busy after {deadline.seconds:.0f} s"]
+        return late + await asyncio.to_thread(new_problems, before, await cluster.newest())
+
+
+def new_problems(before: etree._Element, after: etree._Element, *, stands: bool = True) -> list[str]:
+    """Compare the CIBs before and after a commit, and return a message for each new cluster problem.
+
+    If any problem has a suggested remedy, a line of keyboard shortcuts is appended. Pass `stands=False` if the commit
+    was already rolled back, to omit the undo shortcut.
+    """
+    known = {problem.what for problem in problems_of(build_board(before))}
+    new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]
+    keys = _MAIN_VIEW_KEYS.format(_UNDO * stands)
+    return [problem.render_message(key_for) for problem in new] + [keys] * any(problem.remedy for problem in new)

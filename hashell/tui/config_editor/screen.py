@@ -25,7 +25,7 @@ from hashell.tui.config_editor.layout import FOLLOW_SECONDS
 from hashell.tui.config_editor.object_editor import Editor
 from hashell.tui.config_editor.review import Review
 from hashell.tui.config_editor.text_view import TextView
-from hashell.tui.draft.conflicts import DraftConflict
+from hashell.tui.draft.changes import DraftConflict
 from hashell.tui.draft.draft import Draft
 from hashell.tui.draft.tree import RULES, Entry, descendant_ids
 from hashell.tui.key_bindings import help_lines

@@ -1,14 +1,18 @@
-"""Classification of configuration objects as added, changed or deleted."""
+"""A draft's changes: the objects that it adds, changes or deletes, and its conflicts with other users' commits."""
 
 from __future__ import annotations
 
 import copy
+from collections.abc import Sequence
 
 from lxml import etree
 from lxml.etree import _Element as Element
 
+from hashell.authoring.object_diff import changed_lines, statement_lines
+from hashell.grammar.configuration import Configuration
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import CONTAINERS, RESOURCES, attributes
+from hashell.lightclass import dataclass
 from hashell.model.text.xml_format import canonical
 
 NEW, CHANGED, GONE = "+", "~", "-"
@@ -41,3 +45,22 @@ def _content(element: Element) -> bytes:
             etree.Element("member", id=child.get("id", "")) if child.tag in RESOURCES else copy.deepcopy(child)
         )
     return canonical(shallow)
+
+
+@dataclass(frozen=True)
+class DraftConflict:
+    """A merge conflict on one configuration object, as a diff from the cluster's version to the user's draft."""
+
+    name: str
+    lines: tuple[str, ...]
+
+
+def describe_conflict(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> DraftConflict:
+    """Describe a merge conflict as a diff between the cluster's and the draft's version of an object.
+
+    If both versions have the same crm text, the diff would be empty. The merge's own conflict messages, given in
+    `clashes`, are then shown instead.
+    """
+    return DraftConflict(
+        name, tuple(changed_lines(statement_lines(theirs, name), statement_lines(mine, name)) or clashes)
+    )

@@ -38,7 +38,7 @@ from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
 from hashell.system.atomicfile import write_atomically
 from hashell.system.limited_reads import read_text
-from hashell.tui.draft.changes import GONE, differences
+from hashell.tui.draft.changes import GONE, DraftConflict, describe_conflict, differences
 from hashell.tui.draft.command_log import (
     COMMIT,
     DISCARD,
@@ -47,7 +47,6 @@ from hashell.tui.draft.command_log import (
     group_by_commit,
     join_commands,
 )
-from hashell.tui.draft.conflicts import DraftConflict, describe_conflict
 from hashell.tui.draft.store import DraftStore, ResumedDraft
 
 if TYPE_CHECKING:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from rich.cells import cell_len
 from rich.style import Style
 from rich.text import Text
+from textual.widgets import Static
 
 from hashell.lightclass import dataclass
 from hashell.status.dashboard.board import NOT_SEEN, Board
@@ -20,13 +21,15 @@ from hashell.status.dashboard.problem import Problem, abbreviate_names
 from hashell.status.time_formats import format_clock
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.key_bindings import COMMANDS, Command
-from hashell.tui.themes import stale_palette
+from hashell.tui.themes import palette, stale_palette
 
 _GAP = "   "
 # Minimum useful text width, in cells.
 _MIN_WIDTH = 8
 # From this screen height on, the footer may use two lines.
 _TWO_LINES = 24
+# Seconds between redraws of a secondary screen's title bar.
+_REFRESH_SECONDS = 0.5
 
 
 @dataclass(frozen=True)
@@ -283,3 +286,32 @@ def _key_lines(commands: Sequence[Command], width: int) -> list[list[Command]]:
         lines[-1].append(command)
         room -= size + 2
     return lines
+
+
+class Heading(Static):
+    """A title bar that also shows the cluster's current urgent warnings.
+
+    If `draft` is true, it also shows a label while there are uncommitted configuration changes.
+    """
+
+    DEFAULT_CSS = "Heading { height: auto; padding: 0 1; background: $panel; }"
+
+    def __init__(self, view: ClusterView, title: str, *, draft: bool = True, id: str | None = None) -> None:
+        super().__init__(id=id, markup=False)
+        self._view, self._title, self._draft = view, title, draft
+        self._drawn: Text | None = None
+
+    def on_mount(self) -> None:
+        self._draw()
+        self.set_interval(_REFRESH_SECONDS, self._draw)
+
+    def tell(self, title: str) -> None:
+        self._title = title
+        self._draw()
+
+    def _draw(self) -> None:
+        width, styles = self.app.size.width - 2, palette(self.app.current_theme)
+        text = heading_text(self._view, [HeaderItem(self._title, "title", 1)], width, styles, draft=self._draft)
+        if text != self._drawn:
+            self._drawn = text
+            self.update(text)

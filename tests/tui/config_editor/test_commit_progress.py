@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hashell.tui.config_editor.commit_progress import new_problems
 from hashell.tui.config_editor.file_dialog import saved_message
+from hashell.tui.config_editor.review import new_problems
 from hashell.tui.config_editor.tree import ConfigurationTree
 from tests.status.clusters import cluster
 from tests.tui.config_editor.alone import alone

@@ -9,9 +9,9 @@ import pytest
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.model.query.fencing import is_fencing_enabled
 from hashell.tui.config_editor.constraint_editor import ConstraintEditor
+from hashell.tui.config_editor.fencing_page import FencingScreen
 from hashell.tui.config_editor.form_view import FormView
-from hashell.tui.config_editor.graph_view import GraphCanvas
-from hashell.tui.config_editor.pages import FencingScreen, GraphScreen
+from hashell.tui.config_editor.graph_view import GraphCanvas, GraphScreen
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.screens.pick_list import PickList
 from hashell.tui.widgets.grid import Grid

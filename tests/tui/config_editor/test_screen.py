@@ -11,10 +11,10 @@ from lxml import etree
 
 from hashell.client.sources import FileSource
 from hashell.model.text.xml_format import parse
+from hashell.tui.config_editor.fencing_page import FencingScreen
 from hashell.tui.config_editor.file_dialog import FileDialog
 from hashell.tui.config_editor.form_view import FormView
 from hashell.tui.config_editor.key_bindings import COMMANDS
-from hashell.tui.config_editor.pages import FencingScreen
 from hashell.tui.config_editor.review import Review
 from hashell.tui.config_editor.screen import Studio
 from hashell.tui.config_editor.text_view import TextView

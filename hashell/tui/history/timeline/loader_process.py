@@ -9,26 +9,36 @@ process exits at the end of its input.
 
 from __future__ import annotations
 
+import difflib
 import json
 import os
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from copy import deepcopy
 from typing import Any, TextIO
+
+from lxml import etree
 
 from hashell.analysis.failover import find_failovers
 from hashell.analysis.failover_text import render_timeline
 from hashell.client.fencing.history import FencingEvent
+from hashell.grammar.configuration import Configuration
 from hashell.history.history_files import PeInput, Records, read_input
 from hashell.history.log_parser import nearest_lines
 from hashell.history.transition_log import TransitionLog, is_step
+from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.events import EventId
+from hashell.model.secrets import redact_diff
 from hashell.model.text.typed_json import from_json, to_json
 from hashell.model.text.xml_format import parse
 from hashell.model.values.dates import format_local_time
+from hashell.overview.live.event_detection import events_between
 from hashell.prediction.plan import plan_of
-from hashell.tui.history.timeline.comparison import State, compare_states, diff_configurations, state_at
+from hashell.prediction.simulator import simulate_transition
+from hashell.status.dashboard.board_builder import build_board
+from hashell.status.time_formats import host_now
 from hashell.tui.history.timeline.entries import Kind, TimelineEntry, mention_pattern
 from hashell.tui.history.timeline.loader import TimelineLoader, open_timeline
 from hashell.why.fencing import describe_fencing, headline
@@ -167,6 +177,67 @@ def _nearby_log_lines(past: TimelineLoader, moment: TimelineEntry) -> list[str]:
     mentioned = {name for name in known if name and mention_pattern([name]).search(moment.text)}
     own = [line for line in lines if mentioned and mention_pattern(mentioned).search(line.text)]
     return [str(line) for line in nearest_lines(own or lines, moment.when, _LINES)]
+
+
+# -- comparison of two points in time ------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class State:
+    """A cluster's CIB at one point in time, with a description of its origin."""
+
+    cib: etree._Element
+    words: str
+
+
+def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
+    """Reconstruct the cluster state just after the time `when` from saved scheduler inputs.
+
+    If the scheduler ran right after that time, its input is returned. Otherwise the last earlier transition is
+    simulated, and its outcome is returned. If there was no earlier transition, the oldest input is used. Return None if
+    there are no inputs.
+    """
+    after = next((one for one in inputs if one.when >= when - 0.5), None)
+    before = next((one for one in reversed(inputs) if one.when < when - 0.5), None)
+    if after is not None and (after.when <= when + _REACTION_SECONDS or before is None):
+        return State(
+            read_input(after.path), f"input of the transition at {format_local_time(after.when)} ({after.name})"
+        )
+    if before is None:
+        return None
+    words = f"expected outcome of the transition at {format_local_time(before.when)} ({before.name})"
+    return State(outcome_of(read_input(before.path)), words)
+
+
+def outcome_of(cib: etree._Element) -> etree._Element:
+    """Return the CIB after simulating its transition, or the original if the simulation fails."""
+    try:
+        return simulate_transition(deepcopy(cib), host_now()).cib
+    except HashellError:
+        return cib
+
+
+def compare_states(old: State, new: State) -> list[str]:
+    """Describe how the cluster changed between two points in time: status changes, then a configuration diff."""
+    before, after = (replace(build_board(state.cib), version=(0, 0, 0)) for state in (old, new))
+    lines = ["Before", f"  {old.words}", "After", f"  {new.words}", "", "Status changes"]
+    lines += [f"  {event.text}" for event in events_between(before, after, 0.0)] or ["  none"]
+    return [*lines, "", "Configuration", *(diff_configurations(old.cib, new.cib) or ["  unchanged"])]
+
+
+def diff_configurations(old: etree._Element, new: etree._Element) -> list[str]:
+    """Return a unified diff of two configurations in crm syntax, with secrets masked."""
+    texts = [_configuration(cib).show_both() for cib in (old, new)]
+    before, after = (plain.splitlines() for plain, _ in texts)
+    lines = redact_diff(difflib.unified_diff(before, after, lineterm="", n=1), *texts)[2:]
+    return [line.replace("\t", "    ") for line in lines if not line.startswith("@@")]
+
+
+def _configuration(cib: etree._Element) -> Configuration:
+    """Return a copy of a CIB's configuration for comparison, omitting the potentially large status section."""
+    root = etree.Element("cib")
+    root.extend(deepcopy(section) for section in cib.iterfind("configuration"))
+    return Configuration(root)
 
 
 def main() -> None:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.tui.history.timeline.comparison import compare_states, state_at
 from hashell.tui.history.timeline.entries import Kind, TimelineEntry
 from hashell.tui.history.timeline.loader import TimelineLoader, open_timeline
-from hashell.tui.history.timeline.loader_process import explain_entry
+from hashell.tui.history.timeline.loader_process import compare_states, explain_entry, state_at
 from tests.tui.pastfolder import AGO, past_folder
 
 NOW = 1_700_000_000.0

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from hashell.authoring.forms.bindings import References
+from hashell.authoring.forms.bindings import References, find_child
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
 from hashell.grammar.configuration import Configuration
@@ -36,7 +36,7 @@ class Permission:
     ident: str = ""
 
     def read(self, element: Element) -> str:
-        found = self._find(element)
+        found = find_child(element, "acl_permission", self.ident)
         return permission_text(found) if found is not None else ""
 
     def write(self, element: Element, value: str) -> None:
@@ -44,17 +44,13 @@ class Permission:
 
         Raises HashellError for invalid syntax.
         """
-        found = self._find(element)
+        found = find_child(element, "acl_permission", self.ident)
         rights = self.parser.parse_line(logical_lines(f"role r {value}")[0]).element if value else ()
         place = element.index(found) if found is not None else len(element)
         if found is not None:
             element.remove(found)
         for number, right in enumerate(copy.deepcopy(one) for one in rights):
             element.insert(place + number, right)
-
-    def _find(self, element: Element) -> Element | None:
-        found = element.findall("acl_permission") if self.ident else []
-        return next((one for one in found if one.get("id") == self.ident), None)
 
 
 def role_form(config: Configuration, element: Element | None = None) -> ElementForm:

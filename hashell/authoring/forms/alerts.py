@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lxml import etree
 from lxml.etree import _Element as Element
 
-from hashell.authoring.forms.bindings import Attribute, OtherPairs, Pair
+from hashell.authoring.forms.bindings import Attribute, OtherPairs, Pair, find_child
 from hashell.authoring.forms.element_form import ElementForm, Slot, description_slot, free_id, id_slot
 from hashell.authoring.forms.field import Choice, Field
 from hashell.grammar.configuration import Configuration
@@ -57,11 +57,11 @@ class Recipient:
     ident: str = ""
 
     def read(self, element: Element) -> str:
-        found = self._find(element)
+        found = find_child(element, "recipient", self.ident)
         return found.get("value", "") if found is not None else ""
 
     def write(self, element: Element, value: str) -> None:
-        found = self._find(element)
+        found = find_child(element, "recipient", self.ident)
         if found is not None and not value:
             element.remove(found)
         elif found is not None:
@@ -69,10 +69,6 @@ class Recipient:
         elif value:
             number = len(element.findall("recipient")) + 1
             etree.SubElement(element, "recipient", id=f"{element.get('id')}-recipient-{number}", value=value)
-
-    def _find(self, element: Element) -> Element | None:
-        found = element.findall("recipient") if self.ident else []
-        return next((one for one in found if one.get("id") == self.ident), None)
 
 
 def alert_form(config: Configuration, element: Element | None = None) -> ElementForm:

@@ -53,6 +53,11 @@ class Attribute:
             element.remove(holder)
 
 
+def find_child(element: Element, path: str, ident: str) -> Element | None:
+    """Return the element at `path` that has this id. An empty id stands for a new element, and gives None."""
+    return next((child for child in element.iterfind(path) if ident and child.get("id") == ident), None)
+
+
 def own_sets(element: Element, tag: str) -> list[Element]:
     """Return an object's attribute sets that have no rule or id-ref, highest precedence first."""
     found = [s for s in element.findall(tag) if s.get("id-ref") is None and s.find("rule") is None]
@@ -227,12 +232,12 @@ class ChildAttributes:
     ident: str = ""
 
     def read(self, element: Element) -> str:
-        found = self._find(element)
+        found = find_child(element, f"{self.inside}/{self.tag}", self.ident)
         given = [] if found is None else [(str(name), str(value)) for name, value in found.items() if name != "id"]
         return " ".join(quote_word(f"{name}={value}") for name, value in given)
 
     def write(self, element: Element, value: str) -> None:
-        found = self._find(element)
+        found = find_child(element, f"{self.inside}/{self.tag}", self.ident)
         if found is not None:
             for name in [name for name in found.attrib if name != "id"]:
                 del found.attrib[name]
@@ -246,10 +251,6 @@ class ChildAttributes:
             found = etree.SubElement(holder, self.tag)
         for name, text in _parse_pairs(value).items():
             found.set(name, text)
-
-    def _find(self, element: Element) -> Element | None:
-        found = element.findall(f"{self.inside}/{self.tag}") if self.ident else []
-        return next((one for one in found if one.get("id") == self.ident), None)
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from lxml import etree
 from lxml.etree import _Element as Element
@@ -182,7 +182,7 @@ def topology_form(config: Configuration) -> ElementForm:
     element = etree.Element("fencing-topology") if found is None else found
     alone = [(("target", name),) for name in config.node_names()]
     targets = dict.fromkeys([*alone, *map(_target, element.findall("fencing-level"))])
-    devices = tuple(_devices(config))
+    devices = tuple(Choice(device.id, device.agent) for device in find_fence_devices(config.query))
     slots = [Slot(_levels_field(target, devices), Levels(target)) for target in targets]
     about = "which devices fence a node, and in which order: power-1 disk tries the disk when power-1 fails"
     return ElementForm(config, element, "fencing_topology", slots, title="order of fencing devices", about=about)
@@ -192,7 +192,3 @@ def _levels_field(target: tuple[tuple[str, str], ...], devices: tuple[Choice, ..
     name = "=".join(value for _, value in target) or "every node"
     about = "devices in their order; those joined by a comma act together"
     return Field(name, about, "levels", kind="levels", choices=devices)
-
-
-def _devices(config: Configuration) -> Iterable[Choice]:
-    return [Choice(device.id, device.agent) for device in find_fence_devices(config.query)]

@@ -55,7 +55,7 @@ def new_form(config: Configuration, agents: AgentDirectory, what: str) -> Form:
     """
     kind, _, name = what.partition(" ")
     if what.startswith(WIZARD):
-        return wizard_form(config, what.removeprefix(WIZARD))
+        return WizardForm(config, load_wizard(what.removeprefix(WIZARD)))
     if kind == "template" and name:
         return new_resource_form(config, agents, name, "rsc_template")
     if kind == "node":
@@ -112,8 +112,3 @@ class WizardForm:
                 for element in self._config.resources()
             )
         return tuple(map(Choice, self._config.node_names() if kind == "node" else ()))
-
-
-def wizard_form(config: Configuration, name: str) -> WizardForm:
-    """Return the form for the named wizard. Raises HashellError if it does not exist."""
-    return WizardForm(config, load_wizard(name))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from hashell.authoring.forms.constraints.edits import KEYWORDS
 from hashell.authoring.forms.field import Choice, Field
@@ -51,6 +51,14 @@ _DATE_ABOUT = {
     "spec": "at certain hours, on certain days",
 }
 _KINDS_OF_NODES = {"cluster": "a full member", "remote": "a remote node", "container": "a guest, or in a bundle"}
+# The help text and the choices of each field that does not depend on the configuration.
+_FIXED: Mapping[str, tuple[str, Mapping[str, str]]] = {
+    "resource-discovery": ("where the resource is probed", descriptions.DISCOVERY),
+    "join": ("how the conditions are combined", {"and": "all conditions hold", "or": "one of them is enough"}),
+    "kind": ("when the order applies", descriptions.KINDS),
+    "symmetrical": ("whether they stop in reverse order", descriptions.SYMMETRICAL),
+    "loss-policy": ("what happens when the ticket is lost", descriptions.LOSS),
+}
 
 
 @dataclass(frozen=True)
@@ -77,6 +85,9 @@ class ScoreField(Field):
 def slot_field(config: Configuration, values: Values, slot: str) -> Field:
     """Build one input field of the constraint editor, with choices taken from the configuration."""
     part, _, name = slot.rpartition(".")
+    if name in _FIXED:
+        about, meanings = _FIXED[name]
+        return Field(name, about, part, kind="choice", choices=tuple(Choice(*each) for each in meanings.items()))
     about, kind, choices = _MAKERS[name](config, values, part)
     make = {"resources": ResourceTargetsField if values["keyword"] == "location" else Field, "points": ScoreField}.get(
         name, Field
@@ -146,18 +157,6 @@ def _role(config: Configuration, values: Values, part: str) -> tuple[str, str, P
     return "for resources that can be promoted", "choice", known.items()
 
 
-def _discovery(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "where the resource is probed", "choice", descriptions.DISCOVERY.items()
-
-
-def _join(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return (
-        "how the conditions are combined",
-        "choice",
-        [("and", "all conditions hold"), ("or", "one of them is enough")],
-    )
-
-
 def _attribute(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     own = [(name, "a node attribute") for name in _attributes(config)]
     known = [(name, f"{said} of the node") for name, said in BUILT_IN.items()]
@@ -196,14 +195,6 @@ def _set_mode_slot(config: Configuration, values: Values, part: str) -> tuple[st
     return "how the resources in this set relate", "choice", said.items()
 
 
-def _kind(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "when the order applies", "choice", descriptions.KINDS.items()
-
-
-def _symmetrical(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "whether they stop in reverse order", "choice", descriptions.SYMMETRICAL.items()
-
-
 def _node_attribute(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     named = [(name, f"nodes with the same {name} count as one location") for name in _attributes(config)]
     return "which nodes count as the same location", "string", [("", "only the same node"), *named]
@@ -214,23 +205,14 @@ def _ticket(config: Configuration, values: Values, part: str) -> tuple[str, str,
     return "the ticket's name", "string", [(name, "ticket") for name in known]
 
 
-def _loss(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "what happens when the ticket is lost", "choice", descriptions.LOSS.items()
-
-
 def _attributes(config: Configuration) -> dict[str, dict[str, None]]:
     """Return the configured node attributes, each with its distinct values."""
     found: dict[str, dict[str, None]] = {}
-    for name, value in _pairs(config):
-        found.setdefault(name, {})[value] = None
-    return found
-
-
-def _pairs(config: Configuration) -> Iterator[tuple[str, str]]:
     for node in config.configuration.iterfind("nodes/node"):
         for name, value in config.query.attributes(node, "instance_attributes").items():
             if name not in ("standby", "maintenance"):
-                yield name, value
+                found.setdefault(name, {})[value] = None
+    return found
 
 
 _MAKERS: Mapping[str, Callable[[Configuration, Values, str], tuple[str, str, Pairs]]] = {
@@ -240,16 +222,11 @@ _MAKERS: Mapping[str, Callable[[Configuration, Values, str], tuple[str, str, Pai
     "where": _location_slot,
     "role": _role,
     "only-role": _role,
-    "resource-discovery": _discovery,
-    "join": _join,
     "attribute": _attribute,
     "test": _test,
     "value": _value,
     "action": _action,
     "how": _set_mode_slot,
-    "kind": _kind,
-    "symmetrical": _symmetrical,
     "node-attribute": _node_attribute,
     "ticket": _ticket,
-    "loss-policy": _loss,
 }

@@ -76,10 +76,6 @@ class Sentence:
         return (*shown, *more)
 
     @property
-    def words(self) -> tuple[str | Field, ...]:
-        return tuple(self.slot(piece.slot) if piece.slot else piece.text for piece in self.pieces)
-
-    @property
     def fields(self) -> tuple[Field, ...]:
         """The form fields for all editable parts of this constraint, including its id."""
         slots = dict.fromkeys(piece.slot for piece in build_sentence_fragments(self.values) if piece.slot)

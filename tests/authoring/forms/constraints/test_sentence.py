@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from hashell.authoring.forms.constraints.sentence import MORE, Sentence, load_sentence, new_sentence
-from hashell.authoring.forms.field import Field
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.constraint_text.descriptions import sentence
 from hashell.model.diagnostics import HashellError
@@ -170,7 +169,7 @@ def test_every_recorded_constraint_is_editable_unless_shown_as_xml() -> None:
             assert (rule is None) == shown.startswith("xml "), name
             if rule is not None:
                 assert not rule.faults(), name
-                assert [word for word in rule.words if isinstance(word, Field)], name
+                assert [rule.slot(piece.slot) for piece in rule.pieces if piece.slot], name
                 assert all(rule.slot(piece.slot).about for piece in rule.pieces if piece.slot), name
 
 

@@ -104,11 +104,15 @@ class ClusterAgents:
 
     def candidates(self) -> list[Candidate]:
         """Return completion candidates for the installed OCF and fence agents, by full name."""
-        registry = self.registry
-        out = []
-        for provider in registry.providers("ocf"):
-            out += [Candidate(f"ocf:{provider}:{name}", "agent") for name in registry.types("ocf", provider)]
-        return out + [Candidate(f"stonith:{name}", "fencing agent") for name in self.types("stonith")]
+        found = [Candidate(name, "agent") for name in self._installed("ocf")]
+        return found + [Candidate(name, "fencing agent") for name in self._installed("stonith")]
+
+    def _installed(self, standard: str) -> list[str]:
+        """Return the full names of the locally installed agents of a class."""
+        if standard != "ocf":
+            return [f"{standard}:{name}" for name in self.types(standard)]
+        providers = self.registry.providers("ocf")
+        return [f"ocf:{provider}:{name}" for provider in providers for name in self.types("ocf", provider)]
 
     def metadata(self, standard: str, provider: str, agent: str, *, fresh: bool = True) -> AgentMetadata:
         """Return an agent's metadata, possibly from the cache unless `fresh`. Raises HashellError."""
@@ -147,16 +151,7 @@ class ClusterAgents:
     def near(self, standard: str, agent: str) -> str:
         from hashell.ra.catalogue import known_names
 
-        installed = (
-            [
-                f"ocf:{provider}:{name}"
-                for provider in self.registry.providers("ocf")
-                for name in self.types("ocf", provider)
-            ]
-            if standard == "ocf"
-            else [f"{standard}:{name}" for name in self.types(standard)]
-        )
-        return find_similar_agent(standard, agent, [*known_names(), *installed])
+        return find_similar_agent(standard, agent, [*known_names(), *self._installed(standard)])
 
     def has_network(self, address: str) -> bool | None:
         """Return whether any node is on a subnet that contains the address, or None if unknown."""
@@ -173,7 +168,7 @@ class ClusterAgents:
 
         If `runs` is true, the file must also be executable.
         """
-        if not self._may_inspect_hosts():
+        if not self.may_inspect_hosts():
             return None
         if self._files is None:
             from hashell.authoring.node_files import NodeFiles
@@ -182,7 +177,7 @@ class ClusterAgents:
         return self._files.has(path, runs)
 
     def _node_networks(self) -> NodeNetworks | None:
-        if not self._may_inspect_hosts():
+        if not self.may_inspect_hosts():
             return None
         if self._networks is None:
             from hashell.authoring.node_networks import NodeNetworks
@@ -197,20 +192,16 @@ class ClusterAgents:
 
     def names_here(self) -> list[str]:
         """Return the full names of the locally installed agents, without querying other nodes."""
-        here = [f"ocf:{p}:{agent}" for p in self.registry.providers("ocf") for agent in self.types("ocf", p)]
-        return here + [f"{standard}:{agent}" for standard in ("stonith", "systemd") for agent in self.types(standard)]
+        return [name for standard in ("ocf", "stonith", "systemd") for name in self._installed(standard)]
 
-    def are_all(self) -> bool:
-        """Return whether the list of installed agents is known to be complete, as it is for a running cluster."""
-        return self._may_inspect_hosts()
-
-    def _may_inspect_hosts(self) -> bool:
+    def may_inspect_hosts(self) -> bool:
+        """Return whether the nodes can be queried, which makes the list of installed agents complete."""
         cluster = self._connection.opened
         return cluster is not None and cluster.live and not self._connection.is_local
 
     def _nodes(self) -> NodeAgents | None:
         """Return the helper that finds agents installed on other nodes, or None if nodes cannot be queried."""
-        if self._others is None and self._may_inspect_hosts():
+        if self._others is None and self.may_inspect_hosts():
             from hashell.authoring.node_agents import NodeAgents
 
             self._others = NodeAgents(self._connection.environ(), self._settings().ocf_root)

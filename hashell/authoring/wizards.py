@@ -247,17 +247,10 @@ def load_wizard(name: str) -> Wizard:
     path = files.get(name)
     if path is None:
         near = difflib.get_close_matches(name, wizard_names(), 1)
+        hint = f"did you mean '{near[0]}'?" if near else "`script list` lists them"
         if name in _REPLACEMENT_COMMANDS:
-            raise failed(
-                f"there is no script {name}",
-                f"use this command instead: {_REPLACEMENT_COMMANDS[name]}",
-                reason="no-such-script",
-            )
-        raise failed(
-            f"there is no script {name}",
-            f"did you mean '{near[0]}'?" if near else "`script list` lists them",
-            reason="no-such-script",
-        )
+            hint = f"use this command instead: {_REPLACEMENT_COMMANDS[name]}"
+        raise failed(f"there is no script {name}", hint, reason="no-such-script")
     try:
         data = tomllib.loads(read_settings_text(path))
         parameters = tuple(WizardParameter(**p) for p in data.get("param", ()))

@@ -19,7 +19,7 @@ def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
     The result is (lookup object for the cluster's agents, names of this host's agents, whether all installed agents are
     known).
     """
-    return draft.agents, draft.agents.names_here(), draft.agents.are_all()
+    return draft.agents, draft.agents.names_here(), draft.agents.may_inspect_hosts()
 
 
 class AddDialog(PickList):
@@ -60,7 +60,7 @@ class AddDialog(PickList):
 
         This runs in a worker thread, so that the dialog is usable in the meantime.
         """
-        things = list_catalogue(self._config, self._agents.names(), only=self._agents.are_all())
+        things = list_catalogue(self._config, self._agents.names(), only=self._agents.may_inspect_hosts())
         if not get_current_worker().is_cancelled:
             self.app.call_from_thread(self._update_choices, things)
 

@@ -15,7 +15,7 @@ class Nodes:
     def names(self) -> list[str]:
         return ["ocf:ours:billing", "ocf:hashell:webserver"]
 
-    def are_all(self) -> bool:
+    def may_inspect_hosts(self) -> bool:
         return True
 
 

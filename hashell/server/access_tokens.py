@@ -17,13 +17,11 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.model.cib.acl import SUPERUSERS
-from hashell.model.diagnostics import HashellError
 from hashell.settings import TOKEN_FILE, NodeSettings
 from hashell.stack.wire.pacemaker.unix_accounts import cluster_ids
 from hashell.system.atomicfile import write_atomically
 from hashell.system.limited_reads import read_file
 
-SYSTEM_TOKEN_FILE = TOKEN_FILE
 #: Levels of access. Each includes the ones before it.
 READ, PLAN, WRITE, FENCE = "read", "plan", "write", "fence"
 _LEVELS = (READ, PLAN, WRITE, FENCE)
@@ -53,7 +51,7 @@ class Token:
 
 def default_token_file(settings: NodeSettings) -> Path:
     """Return the default path of the HTTP API's access token file. An embedded cluster's nodes share one."""
-    return settings.state_dir.parent.parent / "tokens.json" if settings.embedded else SYSTEM_TOKEN_FILE
+    return settings.state_dir.parent.parent / "tokens.json" if settings.embedded else TOKEN_FILE
 
 
 def hash_secret(secret: str) -> str:
@@ -159,11 +157,8 @@ class TokenStore:
                 yield tokens
                 self._save(list(tokens.values()))
         except OSError as error:
-            raise self._describe_write_error(error) from None
-
-    def _describe_write_error(self, error: OSError) -> HashellError:
-        remedy = "run as root, or name another file with --tokens"
-        return failed(f"cannot write {self.path}: {error.strerror}", remedy, reason="cannot-write")
+            remedy = "run as root, or name another file with --tokens"
+            raise failed(f"cannot write {self.path}: {error.strerror}", remedy, reason="cannot-write") from None
 
     def _save(self, tokens: list[Token]) -> None:
         is_new = not self.path.exists()

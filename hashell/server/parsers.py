@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Callable
 from pathlib import Path
 
-from hashell.server.access_tokens import SYSTEM_TOKEN_FILE
+from hashell.settings import TOKEN_FILE
 
 PORT = 9665
 
@@ -89,10 +89,7 @@ def _add_common_options(parser: argparse.ArgumentParser) -> None:
         "-N", "--node", default="", help="connect to this node of an embedded (single-host test) cluster"
     )
     parser.add_argument(
-        "--tokens",
-        type=Path,
-        metavar="FILE",
-        help=f"the file that stores the access tokens (default: {SYSTEM_TOKEN_FILE})",
+        "--tokens", type=Path, metavar="FILE", help=f"the file that stores the access tokens (default: {TOKEN_FILE})"
     )
 
 

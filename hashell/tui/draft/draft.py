@@ -307,19 +307,15 @@ class Draft:
 
     def overlaps(self, current: Element) -> tuple[DraftConflict, ...]:
         """Return the merge conflicts between the draft and the cluster's current CIB, as one diff per object."""
-        found = self._clashes(current)
+        found: dict[str, list[str]] = {}
+        for clash in self._space.clashes(current):
+            found.setdefault(clash.owner, []).append(str(clash))
         if not found:
             return ()
         sides = [Configuration(cib, self.agents, self.config.parser) for cib in (current, self._space.ours(current))]
         for side in sides:
             side.obscure = self.config.obscure
         return tuple(describe_conflict(name, clashes, *sides) for name, clashes in found.items())
-
-    def _clashes(self, current: Element) -> dict[str, list[str]]:
-        found: dict[str, list[str]] = {}
-        for clash in self._space.clashes(current):
-            found.setdefault(clash.owner, []).append(str(clash))
-        return found
 
     def present(self) -> Element:
         """Return the cluster's current CIB, which must not be modified."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import takewhile
 
 from lxml.etree import _Element as Element
@@ -66,34 +66,15 @@ def descendant_ids(entry: Entry, entries: Sequence[Entry]) -> list[str]:
 def _entry(query: CibQuery, element: Element, marks: Mapping[str, str]) -> Entry:
     keyword, name = keyword_of(element), object_id(element)
     title = _TITLES.get(keyword, name)
-    return Entry(
-        _section(query, element, keyword),
-        name,
-        keyword,
-        title,
-        _about(query, element, keyword),
-        _depth(element),
-        marks.get(name, ""),
-    )
+    about = query.agent(element).spec if keyword in ("primitive", "rsc_template") else keyword
+    depth = len(list(element.iterancestors(*CONTAINERS)))
+    return Entry(_section(query, element, keyword), name, keyword, title, about, depth, marks.get(name, ""))
 
 
 def _section(query: CibQuery, element: Element, keyword: str) -> str:
     if keyword in _RULES:
         return RULES
-    if keyword == "fencing_topology" or any(query.agent(each).is_fencing for each in _primitives(element)):
+    primitives = element.iter("primitive", "template")
+    if keyword == "fencing_topology" or any(query.agent(each).is_fencing for each in primitives):
         return FENCING
     return SERVICES if keyword in ("primitive", "rsc_template", "group", "clone", "ms", "bundle") else CLUSTER
-
-
-def _primitives(element: Element) -> Iterator[Element]:
-    return element.iter("primitive", "template")
-
-
-def _depth(element: Element) -> int:
-    return sum(1 for _ in element.iterancestors(*CONTAINERS))
-
-
-def _about(query: CibQuery, element: Element, keyword: str) -> str:
-    if keyword in ("primitive", "rsc_template"):
-        return query.agent(element).spec
-    return keyword

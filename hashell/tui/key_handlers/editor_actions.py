@@ -96,10 +96,6 @@ class EditorActions(ViewActions):
         if 0 <= start <= event.x < start + len(_NO_FENCING):
             self.action_fencing()
 
-    def get_draft_worker(self, view: ClusterView) -> DraftWorker | None:
-        """Return the worker that holds a cluster's draft, or None if the editor has not been opened."""
-        return self._desks.get(view)
-
     def _open(self, begin: str, about: str = "") -> None:
         """Open the configuration editor on the given object, by default the one under the cursor.
 

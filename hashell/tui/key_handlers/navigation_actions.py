@@ -40,7 +40,7 @@ class NavigationActions(EditorActions):
     async def _show_command_log(self) -> None:
         """Show this session's changes to the cluster and its draft as shell commands."""
         view, drafted = self.view, tuple[LoggedCommand, ...]()
-        if (desk := self.get_draft_worker(view)) is not None:
+        if (desk := self._desks.get(view)) is not None:
             drafted = await desk.do(lambda draft: draft.done)
         try:
             lines = view.script(drafted)

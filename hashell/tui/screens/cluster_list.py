@@ -28,6 +28,7 @@ COMMANDS = (
 _COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "Problem")
 # Seconds between redraws.
 _PAUSE = 0.5
+_HEALTHY = 3  # the lowest urgency
 
 
 def is_unreachable(view: ClusterView) -> bool:
@@ -38,11 +39,9 @@ def is_unreachable(view: ClusterView) -> bool:
 def urgency(view: ClusterView) -> int:
     """Return a cluster's sort rank: 0 unreachable, 1 something is down, 2 other problems, 3 healthy."""
     problems = view.problems()
-    return 0 if is_unreachable(view) else 1 if any(problem.down for problem in problems) else 2 if problems else 3
-
-
-def needs_attention(view: ClusterView) -> bool:
-    return urgency(view) < 3
+    return (
+        0 if is_unreachable(view) else 1 if any(problem.down for problem in problems) else 2 if problems else _HEALTHY
+    )
 
 
 def state_of(view: ClusterView, age: float) -> Cell:
@@ -156,7 +155,7 @@ class ClusterList(Screen[int | None]):
     def action_next_problem(self) -> None:
         grid = self.query_one(Grid)
         order = [*range(grid.cursor + 1, len(self._views)), *range(grid.cursor + 1)]
-        found = next((number for number in order if needs_attention(self._views[number])), None)
+        found = next((number for number in order if urgency(self._views[number]) < _HEALTHY), None)
         if found is None:
             self.notify("all clusters are healthy")
         else:

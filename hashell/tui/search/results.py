@@ -69,24 +69,18 @@ def action_items(drawing: bool, can_change: bool) -> list[Item]:
         for c in tabs_last
         if _is_searchable(c) and (can_change or not c.changes)
     ]
+    # A search from the main screen omits the editor's actions that this screen has too.
+    omitted = set() if drawing else {c.action for c in COMMANDS}
     configuration = [
         (f"draw {c.action}", f"{c.title} ({c.label})", c.help)
         for c in OF_THE_CONFIGURATION
-        if _is_searchable(c) and (can_change or c.group == "View") and (drawing or c.action not in _board_actions())
+        if _is_searchable(c) and (can_change or c.group == "View") and c.action not in omitted
     ]
     return [*configuration, *board] if drawing else [*board, *configuration]
 
 
 def _is_searchable(command: Command) -> bool:
     return command.action.partition("(")[0] not in _NOT_HERE
-
-
-def _board_actions() -> set[str]:
-    """Return the names of the actions that have keyboard shortcuts on the main screen of `hashell monitor`.
-
-    A search from that screen omits the configuration editor's actions with the same names.
-    """
-    return {command.action for command in COMMANDS}
 
 
 def match_items(items: Sequence[Item], text: str) -> list[Item]:

@@ -2,34 +2,20 @@
 
 from __future__ import annotations
 
-from typing import overload
-
 from hashell.grammar.tokenizer import LogicalLine, Word, split_words
 from hashell.model.diagnostics import HashellError
 
 
-@overload
-def split_partial(text: str) -> tuple[list[str], str]: ...
-@overload
-def split_partial(text: str, *, strict: bool) -> tuple[list[str], str] | None: ...
-def split_partial(text: str, *, strict: bool = False) -> tuple[list[str], str] | None:
+def split_partial(text: str) -> tuple[list[str], str]:
     """Split a partly typed line into its complete words and the word being typed ('' after a space).
 
-    A missing closing quote is tolerated by default. If `strict` is set, return None for such a line.
+    A missing closing quote is tolerated.
     """
-    line = LogicalLine(text, [(0, 1, 1)])
-    for closing in ("",) if strict else ("", '"', "'"):
-        try:
-            line.text = text + closing
-            words = [w.text for w in split_words(line)]
-            break
-        except HashellError:
-            continue
-    else:
-        return None if strict else ([], "")
-    if not text or text[-1].isspace():
+    found, _ = split_partial_line(LogicalLine(text, [(0, 1, 1)]), text)
+    words = [word.text for word in found]
+    if not words or text[-1].isspace():
         return words, ""
-    return words[:-1], words[-1] if words else ""
+    return words[:-1], words[-1]
 
 
 def join_continuations(text: str) -> str:
@@ -47,7 +33,11 @@ def join_continuations(text: str) -> str:
 
 def needs_continuation(text: str) -> bool:
     """Return whether the input continues on the next line, after a trailing backslash or an open quote."""
-    return text.rstrip(" ").endswith("\\") or split_partial(join_continuations(text), strict=True) is None
+    try:
+        split_words(LogicalLine(join_continuations(text), [(0, 1, 1)]))
+    except HashellError:
+        return True
+    return text.rstrip(" ").endswith("\\")
 
 
 def split_partial_line(line: LogicalLine, text: str) -> tuple[list[Word], bool]:

@@ -6,7 +6,6 @@ import argparse
 import sys
 import threading
 from pathlib import Path
-from wsgiref.simple_server import WSGIServer
 
 from hashell.client.sources import FileSource, find_source
 from hashell.model.diagnostics import HashellError
@@ -51,7 +50,7 @@ def main(argv: list[str]) -> int:
     except SystemExit as error:
         return int(ExitCode.USAGE) if error.code else 0
     try:
-        from prometheus_client import CollectorRegistry, generate_latest
+        from prometheus_client import CollectorRegistry, generate_latest, start_http_server
     except ModuleNotFoundError:
         how = install_command("prometheus_client")
         print(f"error: the exporter needs prometheus_client; install it with: {how}", file=sys.stderr)
@@ -79,7 +78,7 @@ def main(argv: list[str]) -> int:
         sys.stdout.write(generate_latest(registry).decode())
         return 0
     try:
-        server, thread = serve(registry, options.host, options.port)
+        server, thread = start_http_server(options.port, options.host, registry)
     except OSError as error:
         print(
             f"error: cannot listen on {options.host} port {options.port}: {error.strerror} (choose another --port)",
@@ -92,14 +91,6 @@ def main(argv: list[str]) -> int:
     except KeyboardInterrupt:
         server.shutdown()
     return 0
-
-
-def serve(registry: object, host: str, port: int) -> tuple[WSGIServer, threading.Thread]:
-    """Start the HTTP server in a thread. Raises OSError if the address cannot be bound."""
-    from prometheus_client import start_http_server
-
-    server, thread = start_http_server(port, host, registry)  # type: ignore[arg-type]
-    return server, thread
 
 
 if __name__ == "__main__":

@@ -8,12 +8,12 @@ import urllib.request
 from pathlib import Path
 
 import pytest
-from prometheus_client import CollectorRegistry
+from prometheus_client import CollectorRegistry, start_http_server
 from prometheus_client.parser import text_string_to_metric_families
 
 from hashell.client.sources import FileSource
 from hashell.exporter.collector import ClusterCollector
-from hashell.exporter.main import main, serve
+from hashell.exporter.main import main
 from hashell.grammar.edit.nvpairs import set_option
 from hashell.grammar.editable_cib import Cib
 from hashell.model.text.xml_format import pretty
@@ -23,7 +23,7 @@ from tests.status.clusters import cluster
 def scrape(path: Path) -> dict[tuple[str, frozenset[tuple[str, str]]], float]:
     registry = CollectorRegistry(auto_describe=False)
     registry.register(ClusterCollector(FileSource(path)))
-    server, thread = serve(registry, "127.0.0.1", 0)
+    server, thread = start_http_server(0, "127.0.0.1", registry)
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{server.server_port}/metrics", timeout=60) as answer:
             text = answer.read().decode()

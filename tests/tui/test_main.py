@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
+import struct
 import subprocess
 import sys
 import termios
@@ -21,6 +23,7 @@ from hashell.operations.actions import Action
 from hashell.tui.cluster_changes.executor import ClusterChangeExecutor
 from hashell.tui.main import disable_flow_control, main
 from tests.status.clusters import cluster
+from tests.support.patience import wait_until
 
 
 @pytest.fixture
@@ -177,3 +180,25 @@ def test_a_file_without_its_option_is_told_that(
         path.touch()
     assert main([str(path)]) == ExitCode.USAGE
     assert capsys.readouterr().err == f"error: {path} must follow an option: hashell monitor {option} {path}\n"
+
+
+def test_monitor_exits_when_its_terminal_closes_without_a_signal(tmp_path: Path) -> None:
+    """This happens after `su` when the connection is lost: the terminal is not its controlling one."""
+    path = tmp_path / "cib.xml"
+    path.write_bytes(etree.tostring(cluster()))
+    ours, terminal = os.openpty()
+    fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
+    environment = {**os.environ, "CIB_file": str(path), "TERM": "xterm-256color"}
+    words = [sys.executable, "-m", "hashell.cli", "monitor"]
+    with subprocess.Popen(
+        words, stdin=terminal, stdout=terminal, stderr=terminal, env=environment, start_new_session=True
+    ) as monitor:
+        os.close(terminal)
+        seen = b""
+        while b"node1" not in seen:
+            seen += os.read(ours, 65536)
+        os.close(ours)
+        try:
+            wait_until(lambda: monitor.poll() is not None, "the monitor's exit", timeout=120)
+        finally:
+            monitor.kill()

@@ -19,13 +19,16 @@ from hashell.model.text.xml_format import pretty
 from hashell.tui.app import Monitor
 from hashell.tui.config_editor import review
 from hashell.tui.config_editor.conflict_dialog import ConflictDialog
-from hashell.tui.config_editor.review import Review
+from hashell.tui.config_editor.file_dialog import saved_message
+from hashell.tui.config_editor.review import Review, new_problems
 from hashell.tui.config_editor.scheduler_preview import SimulationProcess
 from hashell.tui.config_editor.screen import Studio
+from hashell.tui.config_editor.tree import ConfigurationTree
 from hashell.tui.draft.draft import Draft
 from hashell.tui.screens.commit_confirm import TOO_LATE, PendingRollback
 from tests.status.clusters import cluster
 from tests.support.patience import DEADLINE
+from tests.tui.config_editor.alone import alone
 from tests.tui.config_editor.desk import cib_file, monitor, said, shown, studio, write
 from tests.tui.stage import press, until
 from tests.tui.wayback import Guarded
@@ -444,3 +447,23 @@ async def test_failure_after_a_change_is_shown_while_its_confirmation_is_pending
         wrong.append("www is not running")
         app.view.came(replace(app.view.live, cib=deepcopy(app.view.live.cib)))
         await until(pilot, lambda: "www is not running" in said(app.screen, "review-state"))
+
+
+def test_remedies_are_given_as_keys() -> None:
+    *problems, keys = new_problems(cluster(), cluster(db_failed=True))
+    assert "key c on db" in " ".join(problems) and "hashell" not in " ".join(problems)
+    assert "keys work in the main view" in keys
+    assert not new_problems(cluster(), cluster())
+
+
+def test_saved_text_file_comes_with_the_command_to_load_it(tmp_path: Path) -> None:
+    assert "`hashell configure load update web.crm`" in saved_message(tmp_path / "web.crm")
+    assert saved_message(tmp_path / "cib.xml") == f"saved: {tmp_path / 'cib.xml'}"
+
+
+async def test_tree_shows_no_empty_sections_before_it_is_loaded() -> None:
+    tree = ConfigurationTree("tree")
+    async with alone(tree):
+        assert not tree.rows
+        tree.fill([], lambda entry: entry.title)
+        assert len(tree.rows) == 4

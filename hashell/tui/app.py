@@ -29,10 +29,10 @@ from hashell.tui.key_bindings import COMMANDS, TABS, commands_for_tab
 from hashell.tui.key_handlers.navigation_actions import NavigationActions
 from hashell.tui.panes.detail_pane import Beside, DetailRequest
 from hashell.tui.panes.header import cluster_summary_text, footer_text, header_text, problems_text
+from hashell.tui.panes.tabs import COLUMNS, rows_of
 from hashell.tui.screens.cluster_list import urgency
 from hashell.tui.screens.object_details import ObjectDetails
 from hashell.tui.table_rows.board import board_columns, board_rows
-from hashell.tui.table_rows.tabs import COLUMNS, rows_of
 from hashell.tui.themes import THEMES, NoColourFilter, palette, stale_palette, themes_for
 from hashell.tui.widgets.grid import Grid
 

@@ -9,7 +9,7 @@ import pytest
 from hashell.model.events import EventId
 from hashell.tui.app import Monitor
 from hashell.tui.panes.detail_pane import Beside, DetailRequest, truncate_lines
-from hashell.tui.table_rows.tabs import COLUMNS
+from hashell.tui.panes.tabs import COLUMNS
 from hashell.tui.widgets.wrapped_text import render_lines
 from tests.status.clusters import cluster
 from tests.tui.screen import lines

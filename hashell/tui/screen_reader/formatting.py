@@ -13,7 +13,7 @@ from hashell.status.dashboard.pending_starts import group_pending_starts
 from hashell.status.dashboard.problem import Problem
 from hashell.tui.cluster_view import ClusterView
 from hashell.tui.panes.header import cluster_warnings
-from hashell.tui.table_rows.tabs import COLUMNS, rows_of
+from hashell.tui.panes.tabs import COLUMNS, rows_of
 
 
 def summary(view: ClusterView, age: float) -> Iterator[str]:

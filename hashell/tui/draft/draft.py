@@ -38,7 +38,7 @@ from hashell.operations.commit import commit_workspace
 from hashell.operations.context import Context
 from hashell.system.atomicfile import write_atomically
 from hashell.system.limited_reads import read_text
-from hashell.tui.draft.changes import GONE, differences
+from hashell.tui.draft.changes import GONE, DraftConflict, describe_conflict, differences
 from hashell.tui.draft.command_log import (
     COMMIT,
     DISCARD,
@@ -47,7 +47,6 @@ from hashell.tui.draft.command_log import (
     group_by_commit,
     join_commands,
 )
-from hashell.tui.draft.conflicts import DraftConflict, describe_conflict
 from hashell.tui.draft.store import DraftStore, ResumedDraft
 
 if TYPE_CHECKING:
@@ -308,19 +307,15 @@ class Draft:
 
     def overlaps(self, current: Element) -> tuple[DraftConflict, ...]:
         """Return the merge conflicts between the draft and the cluster's current CIB, as one diff per object."""
-        found = self._clashes(current)
+        found: dict[str, list[str]] = {}
+        for clash in self._space.clashes(current):
+            found.setdefault(clash.owner, []).append(str(clash))
         if not found:
             return ()
         sides = [Configuration(cib, self.agents, self.config.parser) for cib in (current, self._space.ours(current))]
         for side in sides:
             side.obscure = self.config.obscure
         return tuple(describe_conflict(name, clashes, *sides) for name, clashes in found.items())
-
-    def _clashes(self, current: Element) -> dict[str, list[str]]:
-        found: dict[str, list[str]] = {}
-        for clash in self._space.clashes(current):
-            found.setdefault(clash.owner, []).append(str(clash))
-        return found
 
     def present(self) -> Element:
         """Return the cluster's current CIB, which must not be modified."""

@@ -51,18 +51,19 @@ _CAP_IPC_LOCK = 14  # exempts a process from RLIMIT_MEMLOCK (linux/capability.h)
 def read_conf(settings: NodeSettings) -> Conf:
     """Parse corosync.conf and uidgid.d. Raises HashellError if a file is unreadable or invalid."""
     path = settings.corosync_conf
+    conf = _parse_file(path)
+    for extra in sorted(path.parent.glob("uidgid.d/*")):
+        more = _parse_file(extra)
+        conf.values.update({k: v for k, v in more.values.items() if k.startswith("uidgid.")})
+    return conf
+
+
+def _parse_file(path: Path) -> Conf:
     try:
         content = read_text(path)
     except OSError as error:
         raise HashellError(ConfUnreadable(reason=f"{path}: {error.strerror}")) from None
-    conf = parse_conf(content, str(path))
-    for extra in sorted(path.parent.glob("uidgid.d/*")):
-        try:
-            more = parse_conf(read_text(extra), str(extra))
-        except OSError as error:
-            raise HashellError(ConfUnreadable(reason=f"{extra}: {error.strerror}")) from None
-        conf.values.update({k: v for k, v in more.values.items() if k.startswith("uidgid.")})
-    return conf
+    return parse_conf(content, str(path))
 
 
 def resolve(conf: Conf, nodes: list[ConfNode], names: NameResolver) -> dict[int, tuple[str, ...]]:

@@ -70,7 +70,7 @@ def compute_totem_values(conf: Conf, node_count: int) -> dict[str, int]:
     for key in ("window_size", "max_messages"):
         values[key] = values[key] or _CONSTANTS[key]  # as in Corosync, 0 selects the default
     base = conf.number("totem.token", 3000)
-    values["token"] = base + max(0, node_count - 2) * values["token_coefficient"] if node_count > 2 else base
+    values["token"] = base + max(0, node_count - 2) * values["token_coefficient"]
     const = values["token_retransmits_before_loss_const"]
     values["token_retransmit"] = conf.number("totem.token_retransmit", int(values["token"] / (const + 0.2)))
     values["hold"] = conf.number("totem.hold", int(values["token_retransmit"] * 0.8 - 10))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import os
 import time
@@ -224,7 +223,7 @@ class RingHost:
             await self.before_goodbye()
         self.perform(self.node.leave(self.now()))
         if not self.node.survivor.has_record:  # a record is valid only with the number that is on disk now
-            with contextlib.suppress(OSError):  # harmless: a higher number is already reserved on disk
+            with suppress(OSError):  # harmless: a higher number is already reserved on disk
                 self.storage.store_ring_seq(self.node.totem.token_ring_id_seq)
         await self.close()
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from hashell.model.quorum.witness import ANY_TERM
 from hashell.stack.membership.totem.ring_state import RING_MASK, is_older_ring
-from hashell.system.atomicfile import write_atomically
+from hashell.system.atomicfile import sync_directory, write_atomically
 
 # Ring sequence numbers reserved per write, so that forming a ring after a node failure does not wait for a disk.
 _AHEAD = 4096
@@ -32,7 +32,8 @@ class RingStorage:
         self._need = folder / f"token_{nodeid}"
         self._survivor = folder / f"survivor_{nodeid}"
         self._witness = folder / f"witness_{nodeid}"
-        self._taken: int | None = None  # highest reserved number; the next start continues after it
+        #: The number that was last written, or None before the first write. The next start continues after it.
+        self.reserved_ring_seq: int | None = None
         folder.mkdir(parents=True, exist_ok=True)
 
     def ring_seq(self) -> int:
@@ -43,20 +44,16 @@ class RingStorage:
             return 0
         return int(_RING.unpack(data)[0])
 
-    @property
-    def reserved_ring_seq(self) -> int | None:
-        """The ring sequence number that was last written, or None before the first write."""
-        return self._taken
-
     def reserve_ring_seq(self, seq: int) -> None:
         """Reserve a ring sequence number on disk, so that this node never reuses it after a restart."""
-        if self._taken is None or not (seq == self._taken or is_older_ring(seq, self._taken)):
+        reserved = self.reserved_ring_seq
+        if reserved is None or not (seq == reserved or is_older_ring(seq, reserved)):
             self.store_ring_seq((seq + _AHEAD) & RING_MASK)
 
     def store_ring_seq(self, seq: int) -> None:
         """Write the ring sequence number to disk."""
         _write_number(self._ring, _RING.pack(seq))
-        self._taken = seq
+        self.reserved_ring_seq = seq
 
     def token_need(self) -> str:
         """Read this node's saved estimates of the Totem token timeout it needs. Return "" if there are none."""
@@ -81,11 +78,7 @@ class RingStorage:
             return
         if self.survivor_record() is not None:  # a read-only file system refuses to unlink even a missing file
             self._survivor.unlink()
-        directory = os.open(self._survivor.parent, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(directory)
-        finally:
-            os.close(directory)
+        sync_directory(self._survivor.parent)
 
     def witness_term(self) -> int | None:
         """Return the CIB term that this voter has stored, or None if the file is missing or damaged."""

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 
 from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine, SetTimer
-from hashell.stack.membership import silence_watch, token_hold, witness
+from hashell.stack.membership import silence_watch, witness
 from hashell.stack.membership.cfg.service import Cfg
 from hashell.stack.membership.cmap.store import Cmap
 from hashell.stack.membership.cpg.messages import Mcast
@@ -43,6 +43,15 @@ KNOWN_MESSAGES = 8  # upper bound on message types per service; higher ids are n
 _TIMER_VOTES = "votequorum."
 _TIMER_CFG = "cfg."
 _TIMER_SILENCE = "silence"
+# The members can agree to pause an idle ring's token after a few rotations instead of Corosync's 30.
+#
+# In an idle ring, the representative node holds the token, and a member that wants to send asks it to release the
+# token. A member asks only if its own count of rotations shows that the ring is idle. If the token were held sooner
+# than a member expects, that member's messages would have to wait for the hold timer. The token is therefore held early
+# only after every member has announced that it supports this. Each member announces it once per membership.
+#
+# The announcement is a CPG message to this group, which has no members. Corosync drops it silently.
+_EARLY_HOLD_GROUP = b"hashell-early-hold\0"
 _MARGIN_SECONDS = 2.0
 #: If no node qualifies, the voter changes sides at intervals that double this many times.
 _DOUBLINGS = 3
@@ -396,7 +405,7 @@ class RingNode:
     def regular(self, members: tuple[int, ...], joined: tuple[int, ...], ring: RingId) -> None:
         self.survivor.handle_ring(members, ring.seq)
         self.silence_watch.handle_ring([x for x in members if x not in joined])
-        self._park_unsent()
+        self.packer.synchronising = True  # holds back unsent client messages until the services have synchronised
         self._early_holders.clear()
         self.totem.is_early_hold_agreed = False
         self._out.append(SyncState(True))
@@ -474,10 +483,6 @@ class RingNode:
         self.packer.put(GROUP_SYNC, message)
         self.totem.want_token()
 
-    def _park_unsent(self) -> None:
-        """Hold back unsent client messages until the services have synchronised after a membership change."""
-        self.packer.synchronising = True
-
     def _sync_finished(self) -> None:
         self._out.append(
             LogLine(
@@ -491,7 +496,7 @@ class RingNode:
         for message in held:
             self.packer.put(GROUP_SERVICES, message)
         if self.config.totem.may_hold_early:
-            self.packer.put(GROUP_SERVICES, token_hold.encode_announcement(self.node_id))
+            self.packer.put(GROUP_SERVICES, Mcast(_EARLY_HOLD_GROUP, 0, self.node_id, b"", 0).encode())
         self._out.append(SyncState(False))
         self.totem.want_token()
 
@@ -514,7 +519,7 @@ class RingNode:
             message = kind.decode(body)
         except CodecError:
             return
-        if token_hold.is_announcement(message):
+        if isinstance(message, Mcast) and message.group == _EARLY_HOLD_GROUP:
             self._early_holders.add(nodeid)
             self.totem.is_early_hold_agreed = self._early_holders.issuperset(self.totem.memb_list)
         elif isinstance(message, Mcast) and message.group == witness.GROUP:

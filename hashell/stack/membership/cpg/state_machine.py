@@ -109,9 +109,7 @@ class Cpg:
 
     def leave(self, client: int) -> None:
         """Start leaving the client's group. Raises Refused with NOT_EXIST (not joined) or BUSY (join pending)."""
-        state = self.clients.get(client)
-        if state is None or state.state in (ClientState.UNJOINED, ClientState.LEAVE_STARTED):
-            raise Refused(CsError.NOT_EXIST)
+        state = self._member(client)
         if state.state is ClientState.JOIN_STARTED:
             raise Refused(CsError.BUSY)
         state.state = ClientState.LEAVE_STARTED
@@ -228,14 +226,7 @@ class Cpg:
         )
 
     def _confchg(self, group: bytes, left: tuple[Address, ...], joined: tuple[Address, ...]) -> None:
-        for change in joined:
-            for state in self.clients.values():
-                if (
-                    state.state is ClientState.JOIN_STARTED
-                    and change.nodeid == self.me
-                    and (state.group, state.pid) == (group, change.pid)
-                ):
-                    state.state = ClientState.JOINED
+        self._advance_clients(group, joined, ClientState.JOIN_STARTED, ClientState.JOINED)
         clients = self._receivers(group)
         if clients:
             self.out.append(CpgConfchg(clients, group, self.membership(group), left, joined))
@@ -244,14 +235,14 @@ class Cpg:
             if state.flags & FLAG_INITIAL_TOTEM_CONFCHG and not state.initial_sent:
                 state.initial_sent = True
                 self.out.append(CpgTotemConfchg((number,), self.ring, self.old_members))
-        for change in left:
-            for state in self.clients.values():
-                if (
-                    state.state is ClientState.LEAVE_STARTED
-                    and change.nodeid == self.me
-                    and (state.group, state.pid) == (group, change.pid)
-                ):
-                    state.state = ClientState.UNJOINED
+        self._advance_clients(group, left, ClientState.LEAVE_STARTED, ClientState.UNJOINED)
+
+    def _advance_clients(self, group: bytes, changes: tuple[Address, ...], old: ClientState, new: ClientState) -> None:
+        """Move the local clients that `changes` names from the state `old` to `new`."""
+        pids = [change.pid for change in changes if change.nodeid == self.me]
+        for client in self.clients.values():
+            if client.state is old and client.group == group and client.pid in pids:
+                client.state = new
 
     # -------------------------------------------------------- synchronisation
 

@@ -9,19 +9,15 @@ from __future__ import annotations
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.packets import (
     ENCAPSULATED,
-    MAGIC,
     MAX_RTR,
-    MCAST,
     MCAST_FIELDS,
     MCAST_SIZE,
     NOT_ENCAPSULATED,
-    VERSION,
     HoldCancel,
     Mcast,
     MergeDetect,
     OrfToken,
     PacketError,
-    decode_mcast,
 )
 from hashell.stack.membership.totem.ring_state import MASK, QUEUE_SLOTS, RingState, State, lt, lte, merge_into
 
@@ -339,42 +335,32 @@ class Ordering(RingState):
     def _send_queued(self, token: OrfToken, allowed: int) -> int:
         recovering = self.state is State.RECOVERY
         queue = self.retrans_queue if recovering else self._active_queue()
-        if queue:
-            if lt((self.last_released + QUEUE_SLOTS - allowed - self.config.window_size) & MASK, token.seq):
-                allowed = 0
-            store = self.recovery if recovering else self.regular
-            form = ENCAPSULATED if recovering else NOT_ENCAPSULATED
-            rep, ring_seq = self.ring_id
-            sent = 0
-            while queue and sent < allowed:
-                token.seq = (token.seq + 1) & MASK
-                data = (
-                    MCAST_FIELDS.pack(
-                        MAGIC,
-                        VERSION,
-                        MCAST,
-                        form,
-                        self.me,
-                        0,
-                        self.me,
-                        token.seq,
-                        self.this_seqno,
-                        rep,
-                        ring_seq,
-                        0,
-                        0,
-                    )
-                    + queue.popleft()
-                )
-                self.this_seqno = (self.this_seqno + 1) & 0x7FFFFFFF
-                store[token.seq] = data
-                self._multicast(data)
-                sent += 1
-            if sent:
-                self.high_seq_received = token.seq
-                self._update_aru(store)
-            return sent
-        return 0
+        if not queue:
+            return 0
+        if lt((self.last_released + QUEUE_SLOTS - allowed - self.config.window_size) & MASK, token.seq):
+            allowed = 0
+        store = self.recovery if recovering else self.regular
+        form = ENCAPSULATED if recovering else NOT_ENCAPSULATED
+        sent = 0
+        while queue and sent < allowed:
+            token.seq = (token.seq + 1) & MASK
+            data = Mcast(
+                self.me,
+                token.seq,
+                self.ring_id,
+                queue.popleft(),
+                system_from=self.me,
+                this_seqno=self.this_seqno,
+                encapsulated=form,
+            ).encode()
+            self.this_seqno = (self.this_seqno + 1) & 0x7FFFFFFF
+            store[token.seq] = data
+            self._multicast(data)
+            sent += 1
+        if sent:
+            self.high_seq_received = token.seq
+            self._update_aru(store)
+        return sent
 
     def _account_aru(self, token: OrfToken, last_aru: int) -> bool:
         """Update the token's all-received-up-to (aru) field. Return False if this node left the ring.
@@ -420,8 +406,3 @@ class Ordering(RingState):
 
     def recovery_token(self, token: OrfToken) -> None:
         raise NotImplementedError
-
-    def stored(self, seq: int) -> Mcast | None:
-        """Return the stored frame with sequence number `seq` in the current ring, or None."""
-        data = self.regular.get(seq)
-        return decode_mcast(data) if data else None

@@ -175,17 +175,13 @@ class Packer:
         self.synchronising = True
         self._waiting: dict[bool, list[bytes]] = {True: [], False: []}
         self._assembly: dict[bool, dict[int, Assembly]] = {True: {}, False: {}}
-        self._bytes = 0
+        self.waiting_bytes = 0
 
     def put(self, group: bytes, message: bytes) -> None:
         """Queue a message for sending: in the synchronisation queue while services synchronise, else as normal."""
         data = wrap_group(group, message)
         self._waiting[self.synchronising].append(data)
-        self._bytes += len(data)
-
-    @property
-    def waiting_bytes(self) -> int:
-        return self._bytes
+        self.waiting_bytes += len(data)
 
     def frames(self) -> list[bytes]:
         """Dequeue the outgoing Totem messages, and return them packed into frames that fit the MTU.
@@ -196,7 +192,7 @@ class Packer:
         if not waiting:
             return []
         self._waiting[self.synchronising] = []
-        self._bytes -= sum(map(len, waiting))
+        self.waiting_bytes -= sum(map(len, waiting))
         return pack(waiting, self.net_mtu)
 
     def receive(self, nodeid: int, payload: bytes) -> list[bytes] | None:

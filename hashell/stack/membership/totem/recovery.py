@@ -71,8 +71,7 @@ class Recovery(Ordering):
         entry = token.entries[token.memb_index]
         entry.ring = self.old_ring_id
         entry.aru = self.old_aru
-        self.received_flg = int(self.old_aru == self.old_high)
-        entry.received_flg = self.received_flg
+        entry.received_flg = int(self.old_aru == self.old_high)
         entry.high_delivered = self.high_delivered
         mine = [e for e in token.entries[: token.memb_index + 1] if e.ring == self.old_ring_id]
         high = entry.aru

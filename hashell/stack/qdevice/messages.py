@@ -170,16 +170,20 @@ def decode(buffer: bytearray) -> QnetdMessage | None:
     return QnetdMessage(kind, options)
 
 
+def _encode_numbered(kind: Kind, seq: int, pairs: Iterable[tuple[int, bytes]] = ()) -> bytes:
+    return encode(kind, [(Option.SEQUENCE, _u32(seq)), *pairs])
+
+
 def ring_bytes(ring: RingIdPair) -> bytes:
     return struct.pack(">IQ", *ring)
 
 
 def preinit(seq: int, cluster: str) -> bytes:
-    return encode(Kind.PREINIT, [(Option.SEQUENCE, _u32(seq)), (Option.CLUSTER_NAME, cluster.encode())])
+    return _encode_numbered(Kind.PREINIT, seq, [(Option.CLUSTER_NAME, cluster.encode())])
 
 
 def start_tls(seq: int) -> bytes:
-    return encode(Kind.STARTTLS, [(Option.SEQUENCE, _u32(seq))])
+    return _encode_numbered(Kind.STARTTLS, seq)
 
 
 def tie_breaker(word: str) -> bytes:
@@ -190,7 +194,6 @@ def tie_breaker(word: str) -> bytes:
 
 def init(seq: int, node: int, algorithm: int, heartbeat_ms: int, breaker: str, ring: RingIdPair) -> bytes:
     pairs = [
-        (Option.SEQUENCE, _u32(seq)),
         (Option.MESSAGES, _u16s(Kind)),
         (Option.OPTIONS, _u16s(Option)),
         (Option.NODE_ID, _u32(node)),
@@ -199,61 +202,47 @@ def init(seq: int, node: int, algorithm: int, heartbeat_ms: int, breaker: str, r
         (Option.TIE_BREAKER, tie_breaker(breaker)),
         (Option.RING_ID, ring_bytes(ring)),
     ]
-    return encode(Kind.INIT, pairs)
+    return _encode_numbered(Kind.INIT, seq, pairs)
 
 
 def keep_partition(seq: int, on: bool) -> bytes:
     """Encode the keep_active_partition_tie_breaker option, which favours the active partition in a tie."""
-    return encode(Kind.SET_OPTION, [(Option.SEQUENCE, _u32(seq)), (Option.KEEP_PARTITION, _u8(on))])
-
-
-def heartbeat(seq: int, milliseconds: int) -> bytes:
-    return encode(Kind.SET_OPTION, [(Option.SEQUENCE, _u32(seq)), (Option.HEARTBEAT, _u32(milliseconds))])
+    return _encode_numbered(Kind.SET_OPTION, seq, [(Option.KEEP_PARTITION, _u8(on))])
 
 
 def echo(seq: int) -> bytes:
-    return encode(Kind.ECHO_REQUEST, [(Option.SEQUENCE, _u32(seq))])
+    return _encode_numbered(Kind.ECHO_REQUEST, seq)
 
 
 def vote_info_reply(seq: int) -> bytes:
-    return encode(Kind.VOTE_INFO_REPLY, [(Option.SEQUENCE, _u32(seq))])
+    return _encode_numbered(Kind.VOTE_INFO_REPLY, seq)
 
 
 def config_list(seq: int, first: bool, nodes: Sequence[int]) -> bytes:
     kind = ListType.INITIAL_CONFIG if first else ListType.CHANGED_CONFIG
-    return encode(
-        Kind.NODE_LIST,
-        [(Option.SEQUENCE, _u32(seq)), (Option.LIST_TYPE, _u8(kind)), *((Option.NODE_INFO, _node(n)) for n in nodes)],
-    )
+    return _encode_numbered(Kind.NODE_LIST, seq, [(Option.LIST_TYPE, _u8(kind)), *map(_node, nodes)])
 
 
 def membership_list(seq: int, ring: RingIdPair, nodes: Sequence[int], heuristics: int = 0) -> bytes:
-    pairs = [(Option.SEQUENCE, _u32(seq)), (Option.LIST_TYPE, _u8(ListType.MEMBERSHIP))]
-    pairs.append((Option.RING_ID, ring_bytes(ring)))
+    pairs = [(Option.LIST_TYPE, _u8(ListType.MEMBERSHIP)), (Option.RING_ID, ring_bytes(ring))]
     if heuristics:
         pairs.append((Option.HEURISTICS, _u8(heuristics)))
-    return encode(Kind.NODE_LIST, [*pairs, *((Option.NODE_INFO, _node(n)) for n in nodes)])
+    return _encode_numbered(Kind.NODE_LIST, seq, [*pairs, *map(_node, nodes)])
 
 
 def heuristics_change(seq: int, heuristics: int) -> bytes:
-    return encode(Kind.HEURISTICS_CHANGE, [(Option.SEQUENCE, _u32(seq)), (Option.HEURISTICS, _u8(heuristics))])
+    return _encode_numbered(Kind.HEURISTICS_CHANGE, seq, [(Option.HEURISTICS, _u8(heuristics))])
 
 
 def quorum_list(seq: int, quorate: bool, nodes: Sequence[tuple[int, int]]) -> bytes:
     """Encode the quorum node list. `nodes` are (node id, votequorum state): 1 member, 2 dead, 3 leaving."""
-    return encode(
-        Kind.NODE_LIST,
-        [
-            (Option.SEQUENCE, _u32(seq)),
-            (Option.LIST_TYPE, _u8(ListType.QUORUM)),
-            (Option.QUORATE, _u8(quorate)),
-            *((Option.NODE_INFO, _node(n, state)) for n, state in nodes),
-        ],
-    )
+    pairs = [(Option.LIST_TYPE, _u8(ListType.QUORUM)), (Option.QUORATE, _u8(quorate))]
+    pairs += [_node(node, state) for node, state in nodes]
+    return _encode_numbered(Kind.NODE_LIST, seq, pairs)
 
 
-def _node(node: int, state: int = 0) -> bytes:
+def _node(node: int, state: int = 0) -> tuple[Option, bytes]:
     pairs = [(int(Option.NODE_ID), _u32(node))]
     if state:
         pairs.append((int(Option.NODE_STATE), _u8(state)))
-    return _options(pairs)
+    return Option.NODE_INFO, _options(pairs)

@@ -102,6 +102,18 @@ class _ServiceClient:
             await asyncio.sleep(_TRY_AGAIN_SECONDS)
         raise CorosyncError(self.service, type(request).__name__, error)
 
+    async def _read_iterator(self, step: Request, kind: type[R], finalize: Request) -> list[R]:
+        """Return all entries of an open iterator, and close it."""
+        found = []
+        try:
+            while True:
+                found.append(await self._call(step, kind))
+        except CorosyncError as error:
+            if error.code != CsError.NO_SECTIONS:
+                raise
+        await self._ask(finalize)
+        return found
+
     def _event(self, data: bytes) -> None:
         try:
             event = self.codec.events.decode(data)
@@ -146,15 +158,8 @@ class CmapClient(_ServiceClient):
     async def keys(self, prefix: str = "") -> list[str]:
         """Return all keys that begin with `prefix`, in the service's order."""
         handle = (await self._call(cmap.IterInit(prefix.encode()), cmap.IterHandle)).handle
-        found = []
-        try:
-            while True:
-                found.append((await self._call(cmap.IterNext(handle), cmap.IterEntry)).name.decode())
-        except CorosyncError as error:
-            if error.code != CsError.NO_SECTIONS:
-                raise
-        await self._ask(cmap.IterFinalize(handle))
-        return found
+        entries = await self._read_iterator(cmap.IterNext(handle), cmap.IterEntry, cmap.IterFinalize(handle))
+        return [entry.name.decode() for entry in entries]
 
     async def track(self, key: str, track_type: int) -> None:
         """Subscribe to changes of a key, or with TRACK_PREFIX, of all keys with that prefix."""
@@ -232,15 +237,7 @@ class CpgClient(_ServiceClient):
     async def processes(self) -> list[cpg.IterEntry]:
         """Return the members of all groups on all nodes."""
         handle = (await self._call(cpg.IterInit(b"", cpg.ITER_ALL), cpg.IterHandle)).handle
-        found = []
-        try:
-            while True:
-                found.append(await self._call(cpg.IterNext(handle), cpg.IterEntry))
-        except CorosyncError as error:
-            if error.code != CsError.NO_SECTIONS:
-                raise
-        await self._ask(cpg.IterFinalize(handle))
-        return found
+        return await self._read_iterator(cpg.IterNext(handle), cpg.IterEntry, cpg.IterFinalize(handle))
 
     def mcast(self, data: bytes | Callable[[], bytes]) -> None:
         """Multicast a message to the CPG group that this client has joined. Raises IpcError if not connected.

@@ -70,6 +70,10 @@ def command(op: str, call: str, options: int, timeout: float, data: etree._Eleme
     """Build a client's `<stonith_command>`. The timeout is in seconds."""
     element = etree.Element("stonith_command", t=TYPE, st_op=op, st_callid=call, st_callopt=str(int(options)))
     element.set("st_timeout", str(round(timeout)))
+    return _attach_calldata(element, data)
+
+
+def _attach_calldata(element: etree._Element, data: etree._Element | None) -> etree._Element:
     if data is not None:
         etree.SubElement(element, "st_calldata").append(data)
     return element
@@ -94,11 +98,14 @@ def copy_attributes(source: etree._Element, target: etree._Element, names: Seque
             target.set(name, value)
 
 
-def set_outcome(element: etree._Element, outcome: Outcome) -> None:
+def set_outcome(element: etree._Element, outcome: Outcome, output: str = "") -> None:
     element.set("op-status", str(int(outcome.status)))
     element.set("rc-code", str(outcome.rc))
     if outcome.reason:
         element.set("exit-reason", replace_invalid_xml(outcome.reason))
+    if output:
+        element.set("st_output", replace_invalid_xml(output))
+    element.set("st_rc", str(outcome.legacy))
 
 
 def read_outcome(element: etree._Element) -> Outcome:
@@ -121,13 +128,10 @@ def reply(request: etree._Element, outcome: Outcome, data: etree._Element | None
     """Build the reply to a command from a client or peer."""
     element = etree.Element("st-reply", st_origin="fenced_construct_reply", t=TYPE)
     set_outcome(element, outcome)
-    element.set("st_rc", str(outcome.legacy))
     copy_attributes(
         request, element, ("st_op", "st_callid", "st_clientid", "st_clientname", "st_remote_op", "st_callopt")
     )
-    if data is not None:
-        etree.SubElement(element, "st_calldata").append(data)
-    return element
+    return _attach_calldata(element, data)
 
 
 def refusal(request: etree._Element, *, denied: bool) -> etree._Element:
@@ -149,10 +153,7 @@ def execution_reply(request: etree._Element, device: str, outcome: Outcome, outp
     copy_attributes(request, element, ("st_remote_op", "st_clientid", "st_clientname", "st_target"))
     element.set("st_device_action", request.get("st_op") or "")
     copy_attributes(request, element, ("st_callid", "st_callopt"))
-    set_outcome(element, outcome)
-    if output:
-        element.set("st_output", replace_invalid_xml(output))
-    element.set("st_rc", str(outcome.legacy))
+    set_outcome(element, outcome, output)
     return element
 
 
@@ -192,7 +193,6 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
     element.set("st_clientname", replace_invalid_xml(op.client_name))
     if result and op.outcome is not None:
         set_outcome(element, op.outcome)
-        element.set("st_rc", str(op.outcome.legacy))
     if result and op.boot:
         element.set(BOOT, op.boot)
     if result and op.mark:
@@ -203,17 +203,13 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
 def fence_broadcast(op: FenceOp) -> etree._Element:
     """Build the broadcast in which the coordinating fencer reports an operation's result to all fencers."""
     element = etree.Element("st-reply", t="st_notify", subt="broadcast", st_op="st_notify", count="1")
-    etree.SubElement(element, "st_calldata").append(describe_fence(op, result=True))
-    return element
+    return _attach_calldata(element, describe_fence(op, result=True))
 
 
 def client_notification(kind: str, outcome: Outcome, data: etree._Element | None) -> etree._Element:
     element = etree.Element("notify", t="st_notify", subt=kind, st_op=kind)
     set_outcome(element, outcome)
-    element.set("st_rc", str(outcome.legacy))
-    if data is not None:
-        etree.SubElement(element, "st_calldata").append(data)
-    return element
+    return _attach_calldata(element, data)
 
 
 def history_entry(op: FenceOp, *, with_id: bool) -> etree._Element:
@@ -233,7 +229,6 @@ def history_entry(op: FenceOp, *, with_id: bool) -> etree._Element:
     element.set("st_state", str(int(op.state)))
     if op.outcome is not None:
         set_outcome(element, op.outcome)
-        element.set("st_rc", str(op.outcome.legacy))
     return element
 
 

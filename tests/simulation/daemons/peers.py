@@ -125,5 +125,5 @@ class PeerLink:
     def _quorum(self, tell: Callable[[bool, int, tuple[int, ...]], None], effect: QuorumChanged) -> None:
         members = tuple(n for n in effect.members if n in self._world.nodes)  # without voters
         if self._peers_follow_quorum:
-            self.peers.apply_quorum_view(effect.ring[1], list(members), self._node.monotonic)
+            self.peers.apply_quorum_view(list(members), self._node.monotonic)
         tell(effect.quorate, effect.ring[1], members)

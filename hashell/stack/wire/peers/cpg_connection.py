@@ -324,6 +324,6 @@ class ClusterLink:
         self.quorate, self.ring_id = bool(event.quorate), event.ring_seq
         members = [nodeid for nodeid in event.nodes if nodeid not in self.voters]
         if self._peers_follow_quorum:
-            self.peers.apply_quorum_view(event.ring_seq, members, asyncio.get_running_loop().time())
+            self.peers.apply_quorum_view(members, asyncio.get_running_loop().time())
         if self._on_quorum:
             self._on_quorum(self.quorate, event.ring_seq, members)

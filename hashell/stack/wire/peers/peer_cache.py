@@ -22,22 +22,14 @@ _SHORT_SECONDS = 5.0
 
 @dataclass(slots=True, eq=False)
 class Peer:
-    """One node in a daemon's peer cache, with its name and membership state.
-
-    Each `when_*` field holds the time at which the node entered that state, in seconds on the caller's clock. The field
-    is 0 while the node is not in that state.
-    """
+    """One node in a daemon's peer cache, with its name and membership state."""
 
     nodeid: int
     name: str = ""
     state: str = ""  #: MEMBER, LOST or '' = not known yet
     online: bool = False  #: in this daemon's CPG group
     resumed: bool = False  # its last join was by the same process, shortly after leaving
-    ring_id: int = 0
-    expected: str = ""  #: join state the controller expects of it
-    when_member: float = 0.0
-    when_online: float = 0.0
-    when_lost: float = 0.0
+    when_lost: float = 0.0  #: in seconds on the caller's clock; 0 unless the state is LOST
 
     @property
     def xml_id(self) -> str:
@@ -78,9 +70,6 @@ class PeerCache:
         self._lives = RejoinTracker()
         self.get(local_nodeid)
 
-    def __len__(self) -> int:
-        return len(self._peers)
-
     # -- looking up ---------------------------------------------------------------------------------------
 
     def get(self, nodeid: int) -> Peer:
@@ -89,9 +78,6 @@ class PeerCache:
         if peer is None:
             peer = self._peers[nodeid] = Peer(nodeid, self._names.get(nodeid, ""))
         return peer
-
-    def find(self, nodeid: int) -> Peer | None:
-        return self._peers.get(nodeid)
 
     def by_name(self, name: str) -> Peer | None:
         """Return the peer with this name, ignoring case, or None."""
@@ -102,10 +88,6 @@ class PeerCache:
     def peers(self) -> list[Peer]:
         """Return all peers, sorted by node id."""
         return [self._peers[nodeid] for nodeid in sorted(self._peers)]
-
-    def active(self) -> list[Peer]:
-        """Return the peers that are in both the cluster and the CPG group, sorted by node id."""
-        return [peer for peer in self.peers() if peer.active]
 
     def online(self) -> list[Peer]:
         """Return the members of the CPG group, sorted by node id."""
@@ -176,7 +158,7 @@ class PeerCache:
             peer = self._peers.get(nodeid)
             if nodeid in present or peer is None or not peer.online:
                 continue
-            peer.online, peer.when_online = False, 0.0
+            peer.online = False
             gone.append(peer)
             self._lives.left(nodeid, pid, now)
             if self.auto_reap:
@@ -193,7 +175,7 @@ class PeerCache:
                 continue
             current.append(peer)
             if not peer.online:
-                peer.online, peer.when_online = True, now
+                peer.online = True
                 peer.resumed = self._lives.goes_on(nodeid, pid, now)
                 joined.append(peer)
             believed = peer.state == LOST and now - peer.when_lost <= _BELIEVE_GROUP_AFTER_SECONDS
@@ -208,7 +190,7 @@ class PeerCache:
         """
         self._lives.forget()
 
-    def apply_quorum_view(self, ring_id: int, members: list[int], now: float) -> list[Peer]:
+    def apply_quorum_view(self, members: list[int], now: float) -> list[Peer]:
         """Update the peers' states from the quorum service's list of cluster members.
 
         Return the peers whose state changed, sorted by node id. An empty member list is ignored if no peer has a known
@@ -219,7 +201,6 @@ class PeerCache:
         changed = []
         for nodeid in members:
             peer = self.get(nodeid)
-            peer.ring_id = ring_id
             if self._set_state(peer, MEMBER, now):
                 changed.append(peer)
         for peer in self.peers():
@@ -231,7 +212,6 @@ class PeerCache:
         if peer.state == state:
             return False
         peer.state = state
-        peer.when_member = now if state == MEMBER else 0.0
         peer.when_lost = now if state == LOST else 0.0
         return True
 
@@ -240,8 +220,7 @@ class PeerCache:
         for nodeid, peer in self._peers.items():
             assert peer.nodeid == nodeid
             assert peer.state in ("", MEMBER, LOST)
-            assert bool(peer.when_online) <= peer.online
-            assert not (peer.when_lost and peer.when_member)
+            assert not peer.when_lost or peer.state == LOST
 
 
 # Distinguishes a node that was briefly unreachable from one that restarted. No I/O.

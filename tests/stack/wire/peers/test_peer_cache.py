@@ -12,23 +12,27 @@ def names(peers) -> list[int]:
     return [peer.nodeid for peer in peers]
 
 
+def active_ids(cache: PeerCache) -> list[int]:
+    return [peer.nodeid for peer in cache.peers() if peer.active]
+
+
 def test_departed_peer_is_reaped():
     cache = PeerCache(1, "node1")
     change = cache.confchg([(1, 10), (2, 20)], [], 5.0)
     assert (names(change.members), names(change.joined), change.left, change.evicted) == ([1, 2], [1, 2], [], False)
-    assert names(cache.active()) == [1, 2]
+    assert active_ids(cache) == [1, 2]
     change = cache.confchg([(1, 10)], [(2, 20)], 6.0)
     assert names(change.left) == [2] and change.left[0].state == LOST and not change.left[0].online
-    assert cache.find(2) is None
+    assert 2 not in names(cache.peers())
 
 
 def test_without_reaping_the_quorum_decides_the_state():
     cache = PeerCache(1, "node1", auto_reap=False)
     cache.confchg([(1, 10), (2, 20)], [], 1.0)
-    assert cache.get(2).online and cache.get(2).state == "" and not cache.active()
-    assert names(cache.apply_quorum_view(8, [2, 1], 2.0)) == [1, 2]
-    assert names(cache.active()) == [1, 2]
-    assert names(cache.apply_quorum_view(12, [1], 3.0)) == [2]
+    assert cache.get(2).online and cache.get(2).state == "" and not active_ids(cache)
+    assert names(cache.apply_quorum_view([2, 1], 2.0)) == [1, 2]
+    assert active_ids(cache) == [1, 2]
+    assert names(cache.apply_quorum_view([1], 3.0)) == [2]
     assert cache.get(2).state == LOST and cache.get(2).when_lost == 3.0
     cache.confchg([(1, 10), (2, 20)], [], 62.0)
     assert cache.get(2).state == LOST
@@ -38,9 +42,9 @@ def test_without_reaping_the_quorum_decides_the_state():
 
 def test_empty_first_quorum_view_is_ignored():
     cache = PeerCache(1, "node1", auto_reap=False)
-    assert cache.apply_quorum_view(4, [], 1.0) == []
-    cache.apply_quorum_view(4, [1], 1.0)
-    assert names(cache.apply_quorum_view(8, [], 2.0)) == [1]
+    assert cache.apply_quorum_view([], 1.0) == []
+    cache.apply_quorum_view([1], 1.0)
+    assert names(cache.apply_quorum_view([], 2.0)) == [1]
 
 
 def test_restarted_daemon_is_not_reported_as_left():
@@ -114,11 +118,11 @@ def test_forget_keeps_active_nodes_and_the_local_node():
     cache = PeerCache(1, "node1", auto_reap=False)
     cache.learn_name(2, "node2")
     cache.confchg([(1, 10), (2, 20)], [], 1.0)
-    cache.apply_quorum_view(4, [1, 2], 1.0)
+    cache.apply_quorum_view([1, 2], 1.0)
     assert cache.forget(2) == [] and cache.forget(1) == []
     cache.confchg([(1, 10)], [(2, 20)], 2.0)
     assert names(cache.forget(0, "NODE2")) == [2]
-    assert cache.find(2) is None and cache.name_of(2) == ""
+    assert 2 not in names(cache.peers()) and cache.name_of(2) == ""
 
 
 NODES = st.lists(st.integers(1, 4), max_size=4, unique=True)
@@ -137,7 +141,7 @@ def test_invariants_hold_for_any_history(reap, history):
             group = nodes
             assert sorted(p.nodeid for p in cache.peers() if p.online) == sorted(nodes)
         else:
-            cache.apply_quorum_view(step, nodes, float(step))
+            cache.apply_quorum_view(nodes, float(step))
         cache.check_invariants()
 
 

@@ -30,14 +30,11 @@ def stamp(element: etree._Element, state: int, confirm: bool = False) -> etree._
 def protocol_broadcast(host: str, node_id: str) -> etree._Element:
     """Build the update that announces this node's protocol version as a private attribute."""
     element = etree.Element("attrd_broadcast_protocol", t="attrd", src="pacemaker-attrd", task="update")
-    for name, value in (
-        ("attr_name", PROTOCOL_NAME),
-        ("attr_value", PROTOCOL),
-        ("attr_is_private", "1"),
-        ("attr_host", host),
-        ("attr_host_id", node_id),
-    ):
-        element.set(name, value)
+    element.set("attr_name", PROTOCOL_NAME)
+    element.set("attr_value", PROTOCOL)
+    element.set("attr_is_private", "1")
+    element.set("attr_host", host)
+    element.set("attr_host_id", node_id)
     return element
 
 

@@ -210,7 +210,7 @@ class AttrdCore:
         point = element.get("attr_sync_point", "")
         if not updates or point not in ("local", "cluster") or self.table.protocol() < _CONFIRM_PROTOCOL:
             return [ack, *effects, *(self._send(update) for update in updates)]
-        call = self._waitlist.add(ack.client_id, ack.request_id, point, tuple(self.members))
+        call = self._waitlist.add(ack, point, tuple(self.members))
         for update in updates:
             update.set("call-id", str(call))
         sends = [self._send(u, confirm=u is updates[-1]) for u in updates]
@@ -254,7 +254,7 @@ class AttrdCore:
         was_writer = self.writer == name
         self.election.peer_lost(name, was_owner=was_writer)
         effects: list[Effect] = [LogLine("info", f"removed the attributes of {name}, which left the cluster")]
-        effects += [AckClient(c, r, ExitCode.INDETERMINATE) for c, r in self._waitlist.peer_lost(name)]
+        effects += self._waitlist.peer_lost(name)
         if was_writer:
             self.writer = None
         if self.writer is None and self.election.state is not ElectionState.IN_PROGRESS:
@@ -288,8 +288,7 @@ class AttrdCore:
             return []
         task = element.get("task", "")
         if task == "confirm":
-            done = self._waitlist.confirmed(element.get("call-id", ""), sender)
-            return [AckClient(done[0], done[1], ExitCode.INDETERMINATE)] if done else []
+            return self._waitlist.confirmed(element.get("call-id", ""), sender)
         effects = self._note_writer(sender, element, now)
         if task in ("", *_UPDATES):
             effects += self._update_message(sender, element, now)
@@ -326,8 +325,7 @@ class AttrdCore:
         call = element.get("call-id")
         if call and is_true(element.get("confirm")):
             if sender == self.node:
-                done = self._waitlist.mark_applied(call)
-                effects += [AckClient(done[0], done[1], ExitCode.INDETERMINATE)] if done else []
+                effects += self._waitlist.mark_applied(call)
             if element.get("attr_sync_point") == "cluster":
                 effects.append(self._send(messages.confirmation(call), sender))
         return effects

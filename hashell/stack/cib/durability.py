@@ -9,7 +9,6 @@ from lxml import etree
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.processing import CibOutcome, CibRequest, operation_kind
-from hashell.model.quorum.witness import WitnessState
 from hashell.stack.cib import admin_epoch, receipts
 from hashell.stack.cib.clients import Clients
 from hashell.stack.cib.commits import Commits, HeldChange
@@ -59,11 +58,6 @@ class Durability:
         if admin_epoch.is_increment(element) and label and (source, label) not in self.issuer.answered:
             return True
         return admin_epoch.is_for_other_copy(element, self._cib.document)
-
-    def handle_witness(self, state: WitnessState | None) -> list[Effect]:
-        """Record which term the voter has stored. The state is None in a cluster without a voter."""
-        current_term = CibVersion.of(self._cib.document).admin_epoch
-        return self.commits.set_witness(state, current_term)
 
     def finish_write(self, serial: int, error: str) -> list[Effect]:
         """Handle the completion of a CIB disk write, which also covers all writes with lower serial numbers."""

@@ -84,10 +84,6 @@ def enables_watchdog_fencing(request: etree._Element, cib: etree._Element) -> bo
     return read_watchdog_option_ms(request.iter("nvpair")) > 0 and not has_watchdog_fencing(CibQuery(cib))
 
 
-def _no_groups(_user: str) -> tuple[str, ...]:
-    return ()
-
-
 class CibCore:
     """The CIB manager's state machine.
 
@@ -108,7 +104,7 @@ class CibCore:
         *,
         status: int = 0,
         clock_text: Callable[[float], str] = lambda now: f"{now:.0f}",
-        groups: Callable[[str], tuple[str, ...]] = _no_groups,
+        groups: Callable[[str], tuple[str, ...]] = lambda user: (),
         carry_out: Callable[[etree._Element, CibRequest, RequestContext], CibOutcome] = execute_request,
         unguarded: Callable[[], str] = str,
         is_provisional: bool = False,
@@ -287,7 +283,7 @@ class CibCore:
 
     def witness(self, state: WitnessState | None) -> list[Effect]:
         """Record which term the voter has stored. The state is None in a cluster without a voter."""
-        return self._durability.handle_witness(state)
+        return self._durability.commits.set_witness(state, CibVersion.of(self.document).admin_epoch)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
         """Handle a message from a CIB manager in the cluster, taking ownership of the XML element."""

@@ -276,8 +276,8 @@ class CibStorage:
 
     def _adopt_signature(self, digest: str) -> bool:
         """Recover the signature of cib.xml from a temporary file after an interrupted save; return True if found."""
-        for name in self._temporary():
-            if self._signature(name) == digest:
+        for name in self._names():
+            if name.startswith("cib.tmp") and self._signature(name) == digest:
                 with contextlib.suppress(OSError):
                     self._files.rename(name, _SIGNATURE)
                     self._files.sync()
@@ -348,9 +348,6 @@ class CibStorage:
             return self._files.names()
         except OSError:
             return []
-
-    def _temporary(self) -> Iterable[str]:
-        return [name for name in self._names() if name.startswith("cib.tmp")]
 
     def _path(self, name: str) -> str:
         return f"{self._where}/{name}" if self._where else name
@@ -508,5 +505,4 @@ def prepare_loaded(document: etree._Element) -> None:
     for name in COUNTERS:
         if not document.get(name, "").isdigit():
             document.set(name, "0")
-    if "dc-uuid" in document.attrib:
-        del document.attrib["dc-uuid"]
+    document.attrib.pop("dc-uuid", "")

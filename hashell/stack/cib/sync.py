@@ -148,11 +148,8 @@ class Sync:
         This is for peers that run Pacemaker. They report their current CIB version, which
         may have advanced since they joined.
         """
-        theirs, ours, then = (
-            CibVersion.of(root),
-            CibVersion.of(self._cib.document),
-            self._cib.peer_versions.get_version_at_join(sender),
-        )
+        theirs, ours = CibVersion.of(root), CibVersion.of(self._cib.document)
+        then = self._cib.peer_versions.get_version_at_join(sender)
         self._cib.peer_versions.await_version(sender, theirs)
         if sender in self.pacemaker_resyncs:
             return self.pacemaker_resyncs.handle_version_reply(sender, theirs, self._cib.document)
@@ -193,12 +190,8 @@ class Sync:
     def correct_stale_sender(self, request: CibRequest) -> list[Effect]:
         """Send the local CIB to a peer whose rejected copy has a lower `admin_epoch`, before a DC acts on that copy."""
         sender = request.source
-        if (
-            request.data is None
-            or not (request.is_update and request.is_full_replace)
-            or not sender
-            or self._cib.is_us(sender)
-        ):
+        is_copy = request.is_update and request.is_full_replace
+        if request.data is None or not is_copy or not sender or self._cib.is_us(sender):
             return []
         if CibVersion.of(request.data).admin_epoch >= CibVersion.of(self._cib.document).admin_epoch:
             return []

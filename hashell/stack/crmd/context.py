@@ -154,6 +154,11 @@ class Context:
         """Return the remote node called `name`, unless a cluster node has the same name."""
         return self.remotes.get(name) if self.peers.get(name) is None else None
 
+    def is_unused_remote(self, name: str) -> bool:
+        """Return whether a remote node has not been connected since it was fenced or gracefully shut down."""
+        node = self.remote(name)
+        return node is not None and node.unused
+
     def identity(self, name: str, node_id: str = "") -> NodeIdentity | None:
         """Return the identity of a cluster or remote node, looked up by id or name, or None if it is unknown."""
         if peer := self.peers.by_id(node_id) if node_id else self.peers.get(name):

@@ -488,7 +488,7 @@ class Controller(StateMachine):
             REFUSAL_TIMER: self.lrm.start_guard.answer,
             REJOIN_TIMER: self.rejoining.look,
             SHUTDOWN_REQUEST_TIMER: self._verify_shutdown_request,
-            INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
+            INHERITANCE_TIMER: lambda: self._request_shutdown() if self.router.inheritance.look() else None,
             BELATED_TIMER: self.belated.start_planning,
             QUIET_TIMER: self.preparation.start_planning,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),

@@ -243,7 +243,7 @@ class ControllerDaemon(Daemon[Controller]):
 
     def _report_load(self, core: Controller) -> list[Effect]:
         cores, options = os.cpu_count() or 1, core.ctx.options
-        mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
+        mode = int(load_mode(os.getloadavg()[0], cores, options.load_threshold))
         return core.load(mode, core.own_load.limit, self.now())
 
     async def _poll_watchdog(self) -> None:

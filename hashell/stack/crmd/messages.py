@@ -116,7 +116,7 @@ class Router:
             if self.ctx.state is not State.ELEC:
                 self.ctx.raise_input("ELECTION")
         else:
-            self._dispatch(message)
+            self.dispatch(message)
 
     def _is_from_other_dc(self, sender: str, message: etree._Element) -> bool:
         return self.ctx.is_dc and message.get("crm_sys_from") == "dc" and sender.lower() != self.ctx.name.lower()
@@ -139,7 +139,7 @@ class Router:
         if task == "rm_node_cache" or (not host and system == "crmd" and task in _BROADCAST_TASKS):
             self.ctx.send(message)
             return
-        self._dispatch(message)
+        self.dispatch(message)
 
     def refuse(self, message: etree._Element) -> None:
         """Answer a client's request with a permission error.
@@ -153,21 +153,15 @@ class Router:
             return
         answer = etree.Element("message", origin="refuse", t="crmd", subt="response", version=self.ctx.feature_set)
         host = message.get("src", self.ctx.name)
-        for name, value in (
-            ("crm_sys_from", "crmd"),
-            ("crm_host_to", host),
-            ("crm_sys_to", message.get("crm_sys_from", "")),
-            ("crm_task", message.get("crm_task", "")),
-            ("status", str(int(ExitCode.INSUFFICIENT_PRIV))),
-        ):
-            answer.set(name, value)
+        answer.set("crm_sys_from", "crmd")
+        answer.set("crm_host_to", host)
+        answer.set("crm_sys_to", message.get("crm_sys_from", ""))
+        answer.set("crm_task", message.get("crm_task", ""))
+        answer.set("status", str(int(ExitCode.INSUFFICIENT_PRIV)))
         self.ctx.deliver(answer, host)
 
-    def local(self, message: etree._Element) -> None:
-        """Pass a request from this node's transition engine directly to this controller's handler for it."""
-        self._dispatch(message)
-
-    def _dispatch(self, message: etree._Element) -> None:
+    def dispatch(self, message: etree._Element) -> None:
+        """Pass a message for this controller, such as a request from its own transition engine, to its handler."""
         system, task = message.get("crm_sys_to", ""), message.get("crm_task", "")
         if system == "dc" and not self.ctx.is_dc:
             return
@@ -310,7 +304,7 @@ class Router:
         self.ctx.emit(CancelTimer(HOLD_TIMER))
         postponed, self._postponed = self._postponed, []
         for message in postponed:
-            self._dispatch(message)
+            self.dispatch(message)
         self.te.advance()
 
     def _invoke(self, message: etree._Element) -> None:

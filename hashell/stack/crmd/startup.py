@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.faults import RECURRING
 from hashell.model.operation.history import was_active
 from hashell.model.text.xml_format import xpath_literal
@@ -16,7 +16,6 @@ from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import SetTimer
 from hashell.stack.election.state_machine import Election
 
-_NO_SUCH_SECTION = -6
 OPTIONS_TIMER, _OPTIONS_RETRY = "reread-options", 1.0
 
 
@@ -60,7 +59,7 @@ class Startup:
         self.ctx.cib("cib_query", "crm_config", None, 0, self._options_read)
 
     def _options_read(self, rc: int, crm_config: etree._Element | None) -> None:
-        if rc not in (0, _NO_SUCH_SECTION):
+        if rc not in (Rc.OK, Rc.ENXIO):
             self.ctx.log("error", f"cluster options could not be read (CIB error {rc}); trying again", fault=RECURRING)
             self.ctx.emit(SetTimer(OPTIONS_TIMER, _OPTIONS_RETRY))
         else:

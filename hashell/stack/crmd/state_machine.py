@@ -101,7 +101,7 @@ class StateMachine:
         self.lrm = LocalExecutor(self.ctx, lambda effect: self.hosting.do(effect))
         self.te = TransitionEngine(
             self.ctx,
-            lambda message: self.router.local(message),
+            lambda message: self.router.dispatch(message),
             lambda action: self.fencing.request(action),
             self._cancel_migrations,
         )
@@ -185,8 +185,8 @@ class StateMachine:
             self._enter(previous, following)
         stopping = self.ctx.shutting_down or following is State.STO
         for action in actions:
-            if not (stopping and action in STARTUP_ACTIONS):
-                self._actions.get(action, _ignore_action)(data)
+            if action in self._actions and not (stopping and action in STARTUP_ACTIONS):
+                self._actions[action](data)
 
     def _enter(self, previous: State, following: State) -> None:
         """Switch the per-state timers and run the entry actions when the controller enters a new state.
@@ -196,9 +196,8 @@ class StateMachine:
         if following is not State.ELEC and self.election.state is ElectionState.IN_PROGRESS:
             for effect in self.election.reset():
                 self.ctx.emit(effect)
-        for state, timer in _STATE_TIMERS.items():
-            if previous is state:
-                self.ctx.emit(CancelTimer(timer))
+        if previous in _STATE_TIMERS:
+            self.ctx.emit(CancelTimer(_STATE_TIMERS[previous]))
         if following in _STATE_TIMERS:
             self.ctx.emit(SetTimer(_STATE_TIMERS[following], self._state_timeout(following)))
         if previous is State.FIN and following is State.PE:
@@ -220,7 +219,7 @@ class StateMachine:
         elif following is State.ELEC:
             self.ctx.dc = None
         elif following in (State.NDC, State.IDLE) and self.ctx.shutting_down and not self.lease_recovery.put_off:
-            self._request_shutdown(None)
+            self._request_shutdown()
         elif following is State.PE and previous is State.FIN:
             self._finish_join_round()
 
@@ -273,7 +272,7 @@ class StateMachine:
             "CL_JOIN_ANNOUNCE": lambda _: self.joiner.announce(),
             "CL_JOIN_REQUEST": self._handle_join_offer,
             "CL_JOIN_RESULT": self._join_answer,
-            "SHUTDOWN_REQ": self._request_shutdown,
+            "SHUTDOWN_REQ": lambda _: self._request_shutdown(),
             "ELECTION_VOTE": lambda _: self.members.start_election(),
             "ELECTION_START": lambda _: self.members.start_election(),
             "DC_TAKEOVER": lambda _: self.role.take_over(self._new_uuid()),
@@ -327,7 +326,7 @@ class StateMachine:
             return  # another round or an election has begun while the remote connections were reconciled
         if self.startup.leaves:
             self.router.inheritance.take_over(
-                lambda: self._request_shutdown(None), lambda: self.lease_recovery.handle_join_reply(message)
+                self._request_shutdown, lambda: self.lease_recovery.handle_join_reply(message)
             )
         else:
             self.lease_recovery.handle_join_reply(message)
@@ -355,7 +354,7 @@ class StateMachine:
         else:
             self.te.advance()
 
-    def _request_shutdown(self, _: Any) -> None:
+    def _request_shutdown(self) -> None:
         if not self.router.inheritance.delays_shutdown_request():
             self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
         self.ctx.emit(SetTimer(SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL))
@@ -374,7 +373,7 @@ class StateMachine:
                 and self.ctx.state in (State.NDC, State.IDLE, State.PE)
                 and not self.lease_recovery.put_off
             ):
-                self._request_shutdown(None)
+                self._request_shutdown()
             else:
                 self.ctx.emit(SetTimer(SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL))
 
@@ -393,7 +392,3 @@ class StateMachine:
         assert self.ctx.state not in dc_states or self.ctx.is_dc or self.exited, (
             f"state is {self.ctx.state}, but this node is not DC"
         )
-
-
-def _ignore_action(_: Any) -> None:
-    """Ignore a state machine action that only Pacemaker's controller needs."""

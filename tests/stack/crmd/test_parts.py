@@ -184,18 +184,9 @@ def test_touched_sections() -> None:
 # Limits, options, peers
 
 
-@pytest.mark.parametrize(
-    ("load", "share", "mode"),
-    [
-        (0.1, 0.0, Mode.NONE),
-        (2.0, 0.0, Mode.LOW),
-        (3.0, 0.0, Mode.MEDIUM),
-        (9.0, 0.0, Mode.HIGH),
-        (0.1, 1.3, Mode.EXTREME),
-    ],
-)
-def test_load_modes(load: float, share: float, mode: Mode) -> None:
-    assert load_mode(load, share, 2, 0.8) is mode
+@pytest.mark.parametrize(("load", "mode"), [(0.1, Mode.NONE), (2.0, Mode.LOW), (3.0, Mode.MEDIUM), (9.0, Mode.HIGH)])
+def test_load_modes(load: float, mode: Mode) -> None:
+    assert load_mode(load, 2, 0.8) is mode
 
 
 def test_limits() -> None:
@@ -241,9 +232,11 @@ def test_options_and_scores() -> None:
 
 def test_join_phases_go_forward_one_by_one() -> None:
     peer = Peer("n", 1)
-    assert not set_phase(peer, JoinPhase.INTEGRATED) and peer.phase is JoinPhase.NONE
+    set_phase(peer, JoinPhase.INTEGRATED)
+    assert peer.phase is JoinPhase.NONE
     for phase in (JoinPhase.WELCOMED, JoinPhase.INTEGRATED, JoinPhase.FINALIZED, JoinPhase.CONFIRMED, JoinPhase.NACK):
-        assert set_phase(peer, phase)
+        set_phase(peer, phase)
+        assert peer.phase is phase
 
 
 def test_peer_views_and_node_state() -> None:

@@ -31,6 +31,16 @@ def agent_of(resource: etree._Element) -> AgentId:
     return AgentId(*read_agent(resource))
 
 
+def parameters_of(request: etree._Element) -> dict[str, str]:
+    """Return the parameters of a `rsc_op`: the attributes and `<param>` children of its `<attributes>`."""
+    attributes = request.find("attributes")
+    if attributes is None:
+        return {}
+    found = {str(k): str(v) for k, v in attributes.items()}
+    found.update((p.get("name", ""), p.get("value", "")) for p in attributes.iterchildren("param"))
+    return found
+
+
 def _as_stop(last: Operation) -> Operation:
     """Build the history entry of a successful stop from a resource's last operation.
 

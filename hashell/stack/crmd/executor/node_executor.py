@@ -39,7 +39,7 @@ from hashell.stack.crmd.effects import (
     RegisterResource,
     UnregisterResource,
 )
-from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
+from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of, parameters_of
 from hashell.stack.crmd.membership.peers import TARGET_MARK
 from hashell.stack.crmd.state_tables import State
 from hashell.stack.effects import FetchMetadata, SendAlert
@@ -63,6 +63,10 @@ class Requester:
 
     host: str
     system: str
+
+    @classmethod
+    def of(cls, message: etree._Element, own_node: str) -> Requester:
+        return cls(message.get("src") or own_node, message.get("crm_sys_from", "crmd"))
 
 
 class NodeExecutor:
@@ -91,7 +95,7 @@ class NodeExecutor:
         if request is None or target is None or not target.get("id"):
             self.ctx.log("error", f"ignored {task} from {message.get('src')}: the request names no resource")
             return
-        asker = Requester(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd"))
+        asker = Requester.of(message, self.ctx.name)
         op = parse_operation_request(request, target)
         if message.get(TARGET_MARK, self.ctx.mark) != self.ctx.mark:
             self._refuse(op, asker, "it was planned before the controller restarted")
@@ -114,7 +118,7 @@ class NodeExecutor:
             op = parse_operation_request(request, target)
             op.action, op.call_id = "delete", 0
             op.result = OperationResult(ExitCode.INSUFFICIENT_PRIV, ExecStatus.ERROR)
-            self.ack(op, Requester(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd")))
+            self.ack(op, Requester.of(message, self.ctx.name))
 
     def _execute(self, target: etree._Element, op: Operation, asker: Requester) -> None:
         barred = (
@@ -337,13 +341,10 @@ class NodeExecutor:
                 # Its history was cleaned up while it ran: nothing is recorded, but a transition may wait for it.
                 self.ack(done, asker)
             return
-        waiting = None
-        if resource is not None:
-            waiting = self._awaited.get(resource.agent)
-        if waiting is not None:
-            waiting.append((done, asker))
-            return
-        self._report(done, asker)
+        if resource is not None and resource.agent in self._awaited:
+            self._awaited[resource.agent].append((done, asker))
+        else:
+            self._report(done, asker)
 
     def _report(self, done: Operation, asker: Requester | None) -> None:
         resource = self.state.resources.get(done.resource)
@@ -473,15 +474,15 @@ class NodeExecutor:
         for resource in self.state.resources.values():
             resource.last = resource.failed = None
             resource.recurring.clear()
-        self.delete_history(self.node)
+        path = f"//node_state[@uname={xpath_literal(self.node)}]/lrm"
+        self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
         self.refresh_marker()
-        system = message.get("crm_sys_from", "crmd")
-        answer = self.ctx.request("probe_again", "lrmd", system, origin="handle_reprobe_op")
+        asker = Requester.of(message, self.ctx.name)
+        answer = self.ctx.request("probe_again", "lrmd", asker.system, origin="handle_reprobe_op")
         answer.set("src", self.ctx.name)
-        host = message.get("src") or self.ctx.name
-        answer.set("crm_host_to", host)
-        if system not in ("tengine", "crmd", "dc"):
-            self.ctx.deliver(answer, host)
+        answer.set("crm_host_to", asker.host)
+        if asker.system not in ("tengine", "crmd", "dc"):
+            self.ctx.deliver(answer, asker.host)
 
     def clear_failures(self, message: etree._Element) -> None:
         """Execute a `clear_failcount` action: remove the resource's fail count and last failure entry.
@@ -493,7 +494,7 @@ class NodeExecutor:
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         if request is None or target is None:
             return
-        parameters, node, name = parameters_of(request), request.get("on_node") or self.node, _history_id(target)
+        parameters, node, name = parameters_of(request), request.get("on_node") or self.node, target.get("id", "")
         task, interval = parameters.get("CRM_meta_operation", ""), integer(parameters.get("CRM_meta_interval"))
         self.ctx.emit(AttrdClearFailures(node, name, task, interval, remote=self.ctx.remote(node) is not None))
         if node.lower() == self.node.lower() and self._has_outdated_rejection(name, parameters):
@@ -516,11 +517,6 @@ class NodeExecutor:
             return False
         old, new = (operation_digest(dict(each), recurring=False) for each in (last.parameters, parameters))
         return old != new and last.result.rc in (OcfCode.INVALID_PARAM, OcfCode.NOT_INSTALLED)
-
-    def delete_history(self, node: str) -> None:
-        """Remove a node's operation history from the CIB."""
-        path = f"//node_state[@uname={xpath_literal(node)}]/lrm"
-        self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
 
     def _resource_path(self, resource: str, node: str = "") -> str:
         state = f"//node_state[@uname={xpath_literal(node or self.node)}]"
@@ -548,7 +544,7 @@ def parse_operation_request(request: etree._Element, target: etree._Element) -> 
     """Parse a `rsc_op` request into an operation on its resource `target`."""
     parameters = parameters_of(request)
     return Operation(
-        _history_id(target),
+        target.get("id", ""),
         request.get("operation", ""),
         integer(parameters.get("CRM_meta_interval")),
         request.get("transition-key", ""),
@@ -557,16 +553,6 @@ def parse_operation_request(request: etree._Element, target: etree._Element) -> 
         start_delay_ms=integer(parameters.get("CRM_meta_start_delay")),
         lock_time=integer(request.get("shutdown-lock")),
     )
-
-
-def parameters_of(request: etree._Element) -> dict[str, str]:
-    """Return the parameters of a `rsc_op`: the attributes and `<param>` children of its `<attributes>`."""
-    attributes = request.find("attributes")
-    if attributes is None:
-        return {}
-    found = {str(k): str(v) for k, v in attributes.items()}
-    found.update((p.get("name", ""), p.get("value", "")) for p in attributes.iterchildren("param"))
-    return found
 
 
 def _merge_running_parameters(running: Mapping[str, str], asked: Mapping[str, str]) -> dict[str, str]:
@@ -579,8 +565,3 @@ def _merge_running_parameters(running: Mapping[str, str], asked: Mapping[str, st
         **{name: value for name, value in running.items() if not name.startswith(of_cluster)},
         **{name: value for name, value in asked.items() if name.startswith(of_cluster)},
     }
-
-
-def _history_id(target: etree._Element) -> str:
-    """Return the resource id from an action's `<primitive>` element, which is also its `lrm_resource` id."""
-    return target.get("id", "")

@@ -130,8 +130,7 @@ class LatePlanner:
         if orders := extract_planned_starts(graph, asked.running - busy, asked.barred):
             losses = {asked.lost: Plan(orders)}
             sent = FailoverPlans(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
-            self.standing.presume_started(
-                FailoverPlans.read(sent)
-            )  # the scheduler may run before the broadcast returns
+            # The scheduler may run before the broadcast returns.
+            self.standing.presume_started(FailoverPlans.read(sent))
             self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))
         return True

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.fencing_lease_policy.required_settings import allows_leases, has_unmanaged_setting, ignores_quorum
 from hashell.model.fencing_lease_policy.suspensions import Suspensions
 from hashell.stack.crmd.context import Context
@@ -14,7 +14,6 @@ from hashell.stack.effects import SetTimer
 TIMER = "lease_request"
 # Seconds for which status changes are collected before the CIB is read again.
 _RECHECK_DELAY = 1.0
-_NO_SUCH_SECTION = -6
 # Attributes that can make a resource or node unmanaged, anywhere in the CIB.
 _UNMANAGED_XPATH = "//nvpair[@name='is-managed' or @name='maintenance']"
 
@@ -53,7 +52,7 @@ class LeaseRequest:
             self.ctx.emit(SetTimer(TIMER, _RECHECK_DELAY))
 
     def _handle_settings(self, rc: int, found: etree._Element | None) -> None:
-        if rc not in (0, _NO_SUCH_SECTION):
+        if rc not in (Rc.OK, Rc.ENXIO):
             self._schedule_recheck()
         elif found is not None and has_unmanaged_setting(found):
             self._follows_status = True

@@ -63,7 +63,7 @@ def is_worth_planning(question: etree._Element) -> bool:
 
 def depends_on_dc(cib: etree._Element) -> bool:
     """Return whether a rule uses `#is_dc`, whose value after the loss of the DC is unpredictable."""
-    return any(True for _ in cib.iterfind("configuration//expression[@attribute='#is_dc']"))
+    return cib.find("configuration//expression[@attribute='#is_dc']") is not None
 
 
 def find_active_nodes(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:

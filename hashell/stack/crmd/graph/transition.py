@@ -21,7 +21,7 @@ from hashell.model.query.agent import read_agent
 from hashell.model.replica_list import ListPlan
 from hashell.model.values.scalars import integer, integer_of, is_true, scan_integer
 from hashell.model.values.scores import INFINITY, score
-from hashell.stack.crmd.executor.history import CONNECTION, agent_of
+from hashell.stack.crmd.executor.history import CONNECTION, agent_of, parameters_of
 from hashell.stack.crmd.options import parse_seconds
 
 Lane = tuple[tuple[str, ...], ...]
@@ -289,8 +289,7 @@ class Transition:
         `completion` is the DC's next step when the transition ends. After several aborts, the most drastic step wins:
         shutting down, then rerunning the scheduler, then waiting.
         """
-        if priority > self.abort_priority:
-            self.abort_priority = priority
+        self.abort_priority = max(self.abort_priority, priority)
         if completion > self.completion:
             self.completion, self.abort_reason = completion, reason
 
@@ -482,10 +481,6 @@ def _parse_synapse(element: etree._Element) -> Synapse:
 def _parse_action(element: etree._Element) -> Action:
     if element.tag not in ("rsc_op", "pseudo_event", "crm_event"):
         raise GraphError(f"the transition graph has an unknown action type: {element.tag}")
-    attributes = element.find("attributes")
-    found = dict(attributes.items()) if attributes is not None else {}
-    for extra in attributes.iterchildren("param") if attributes is not None else ():
-        found[extra.get("name", "")] = extra.get("value", "")
     return Action(
         _action_id(element),
         str(element.tag),
@@ -495,7 +490,7 @@ def _parse_action(element: etree._Element) -> Action:
         element.get("on_node_uuid", ""),
         element.get("router_node", ""),
         element,
-        {str(k): str(v) for k, v in found.items()},
+        parameters_of(element),
     )
 
 

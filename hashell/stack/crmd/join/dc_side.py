@@ -15,7 +15,7 @@ from functools import partial
 
 from lxml import etree
 
-from hashell.model.cib.document import CallOption
+from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.version import COUNTERS, CibVersion, counter
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
 from hashell.model.operation.history import was_active
@@ -32,7 +32,6 @@ from hashell.stack.effects import SetTimer
 from hashell.stack.wire.cib.messages import ALL_DIGESTS
 from hashell.stack.wire.pacemaker.envelope import payload
 
-_OLD_DATA = -205
 _SCHEMA_LIMIT = (4, 0)
 # The CIB operation with which the DC replaces a joining node's history.
 HISTORY_REPLACED = "cib_commit_transact"
@@ -127,8 +126,7 @@ class DcJoin:
         self.finalize_due = False
 
     def _offer(self, peer: Peer) -> None:
-        peer.phase = JoinPhase.NONE
-        set_phase(peer, JoinPhase.WELCOMED)
+        peer.phase = JoinPhase.WELCOMED
         peer.expected = "pending"
         self.ctx.send(self._dc_message("join_offer", peer.name), to=peer.name)
 
@@ -205,7 +203,7 @@ class DcJoin:
     def _handle_sync_result(self, rc: int, source: str, round_number: int) -> None:
         if not self.syncing or round_number != self.join_id or not self.ctx.is_dc:
             return
-        if rc not in (0, _OLD_DATA):
+        if rc not in (Rc.OK, Rc.OLD_DATA):
             self.ctx.log(
                 "error", f"join round {self.join_id}: the CIB of {source} could not be synchronised (error {rc})"
             )
@@ -311,7 +309,7 @@ class DcJoin:
             peer = self.ctx.peers.by_id(state.get("id", "")) if state.get("id") not in told else None
             if peer is None or not self._may_learn_about(peer):
                 continue
-            if state.get("expected") == "member" and _has_active_resources(state):
+            if state.get("expected") == "member" and any(map(was_active, state.iter("lrm_resource"))):
                 peer.expected = "member"
             else:
                 peer.expected = derive_expected(peer, state)
@@ -420,10 +418,6 @@ class DcJoin:
 
 def _states(rc: int, status: etree._Element | None) -> list[etree._Element]:
     return list(status.iterchildren("node_state")) if status is not None and not rc else []
-
-
-def _has_active_resources(state: etree._Element) -> bool:
-    return any(was_active(resource) for resource in state.iter("lrm_resource"))
 
 
 def _add_to_transaction(

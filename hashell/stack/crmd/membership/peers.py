@@ -241,9 +241,7 @@ def update_peer_from_message(peer: Peer, message: etree._Element, now: float) ->
         peer.appeared, peer.absence = now, 0.0
 
 
-def set_phase(peer: Peer, phase: JoinPhase) -> bool:
-    """Advance a node's join phase by one step or reset it to NACK or NONE; return False for any other change."""
+def set_phase(peer: Peer, phase: JoinPhase) -> None:
+    """Advance a node's join phase by one step or reset it to NACK or NONE. Any other change is ignored."""
     if phase in (JoinPhase.NACK, JoinPhase.NONE) or phase == peer.phase + 1:
         peer.phase = phase
-        return True
-    return phase == peer.phase

@@ -131,10 +131,8 @@ class Scheduling:
 
         The run is delayed while a peer's controller may be restarting, and after repeated failed transitions.
         """
-        restart, backoff = (
-            self.ctx.peers.remaining_restart_grace(self.ctx.now, _RESTART_GRACE),
-            self.te.backoff.wait(self.ctx.now),
-        )
+        restart = self.ctx.peers.remaining_restart_grace(self.ctx.now, _RESTART_GRACE)
+        backoff = self.te.backoff.wait(self.ctx.now)
         if restart > backoff:
             nodes = tuple(peer.name for peer in self.ctx.peers.all() if peer.vanished and peer.expected != "down")
             return self._pause(WaitReason.CONTROLLER_RESTART, restart, nodes)

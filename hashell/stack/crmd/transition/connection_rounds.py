@@ -104,11 +104,11 @@ class ConnectionRounds:
             needs_proof = self._needs_proof(query, connection)
             if needs_proof and _is_in_maintenance(cib, name):
                 continue  # Its daemon may be stopped on purpose, while its resources run.
-            if not needs_proof and (current.was_exhausted or self._is_empty(name)):
+            if not needs_proof and (current.was_exhausted or self._ctx.is_unused_remote(name)):
                 _exclude_node(cib, name)
                 # Nothing waits any more, and a change of host would move resources without stickiness. Only exclusive
                 # discovery overrides the exclusion, and `SlowRemotes` ends that wait only for an empty node.
-                if self._is_empty(name) or cib.find(_EXCLUSIVE_DISCOVERY) is None:
+                if self._ctx.is_unused_remote(name) or cib.find(_EXCLUSIVE_DISCOVERY) is None:
                     continue
             # The scheduler fences a remote node only while its connection is failed, which a stop ends. The bans
             # outlast that stop only if the node needs no fencing, and until a cleanup.
@@ -157,10 +157,6 @@ class ConnectionRounds:
             elif current.ends_at is not None and current.ends_at <= self._ctx.now:
                 self._attempts[name] = _Attempts(current.announced, was_exhausted=True)
 
-    def _is_empty(self, name: str) -> bool:
-        node = self._ctx.remote(name)
-        return node is not None and node.unused
-
     def _find_failed_starts(self, cib: etree._Element) -> Iterator[tuple[_Failure, etree._Element]]:
         """Yield each failed start of a connection that a member's history records, with that `<lrm_resource>`."""
         for state in cib.iterfind("status/node_state") if self._ctx.remotes else ():
@@ -186,7 +182,7 @@ class ConnectionRounds:
         With `reconnect_interval`, the scheduler does not fence a node again that the CIB records as fenced.
         """
         name = connection.get("id", "")
-        if not self._ctx.options.stonith_enabled or self._is_empty(name):
+        if not self._ctx.options.stonith_enabled or self._ctx.is_unused_remote(name):
             return False
         state = _find_state(query.root, name)
         was_fenced = state is not None and integer_of(state, "node_fenced") != 0

@@ -487,12 +487,11 @@ class TransitionEngine:
             return
         if action.task == "clear_failcount":
             self.counts.expect_deletion(action.node_id, action.resource_id, self.ctx.now)
-        system = "crmd"
         request = _with_key(action.element, self._key(action))
-        message = self._invocation(action.task, system, action, request)
+        message = self._invocation(action.task, "crmd", action, request)
         message.set("transition-key", self._key(action))
         self.confirm(action)
-        self._send(action, message, system)
+        self._send(action, message, "crmd")
 
     def _invocation(self, task: str, system: str, action: Action, request: etree._Element) -> etree._Element:
         origin = "execute_rsc_action" if system == "lrmd" else "execute_cluster_action"

@@ -219,9 +219,9 @@ class Results:
 
     def acknowledged(self, message: etree._Element) -> None:
         """Process the operation results that a node sent directly to the DC instead of through the CIB."""
-        state = payload(message)
-        for element in state.iter("lrm_rsc_op") if state is not None else ():
-            self.record(state.get("id", "") if state is not None else "", element)
+        if (state := payload(message)) is not None:
+            for element in state.iter("lrm_rsc_op"):
+                self.record(state.get("id", ""), element)
 
     def _count_failure(
         self, node_id: str, element: etree._Element, key: TransitionKey, *, outside: bool = False, ignored: bool = False

@@ -90,10 +90,6 @@ class SlowRemotes:
         stalled = {start.resource for start in self.list_stalled()}
         return [action for action in graph.actions.values() if action.connects and action.resource_id in stalled]
 
-    def _is_empty(self, name: str) -> bool:
-        node = self._ctx.remote(name)
-        return node is not None and node.unused
-
     def hide(self, cib: etree._Element) -> None:
         """Show remote connections whose start has stalled as stopped in the scheduler input.
 
@@ -110,7 +106,7 @@ class SlowRemotes:
                     if integer_of(entry, "op-status") == ExecStatus.PENDING:
                         _rewrite_as_stop(entry, name)
             for element in cib.iterfind(f"configuration/resources//primitive[@id={xpath_literal(name)}]"):
-                if self._is_empty(name):
+                if self._ctx.is_unused_remote(name):
                     force_stopped_role(element)
 
     def _is_over(self, start: SentAction, histories: list[etree._Element]) -> bool:

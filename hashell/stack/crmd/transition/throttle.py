@@ -24,21 +24,13 @@ class Mode(IntEnum):
     EXTREME = 4096
 
 
-def load_mode(load1: float, cib_share: float, cores: int, threshold: float) -> Mode:
-    """Return the load level for a 1-minute load average, CIB manager CPU share (0..1) and `load-threshold` (0..1)."""
-    peak = min(0.4 if cores == 1 else 0.95, threshold) if threshold > 0 else 0.95
-    by_cib = Mode.NONE
-    for factor, mode in ((1.5, Mode.EXTREME), (1.0, Mode.HIGH), (0.9, Mode.MEDIUM), (0.8, Mode.LOW)):
-        if cib_share > factor * peak:
-            by_cib = mode
-            break
+def load_mode(load1: float, cores: int, threshold: float) -> Mode:
+    """Return the load level for a 1-minute load average and `load-threshold` (0..1)."""
     units = 0.6 if cores == 1 else float(cores)
-    by_load = Mode.NONE
     for factor, mode in ((2.0, Mode.HIGH), (1.6, Mode.MEDIUM), (1.2, Mode.LOW)):
         if load1 > threshold * units * factor:
-            by_load = mode
-            break
-    return max(by_cib, by_load)
+            return mode
+    return Mode.NONE
 
 
 @dataclass(slots=True)

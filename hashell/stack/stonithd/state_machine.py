@@ -17,7 +17,6 @@ into each input.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from lxml import etree
@@ -34,13 +33,13 @@ from hashell.stack.stonithd import coordinator, history_sync, power_on, power_st
 from hashell.stack.stonithd.client_requests import Call, Caller
 from hashell.stack.stonithd.configuration import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
-from hashell.stack.stonithd.device_registry import DeviceSpec, DeviceTable
+from hashell.stack.stonithd.device_registry import DeviceSpec
 from hashell.stack.stonithd.input_context import InputContext
 from hashell.stack.stonithd.operations import Operations
 from hashell.stack.stonithd.reboot_detection import ALREADY_REBOOTED, Process
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
 from hashell.stack.stonithd.self_fencing import MustLeave
-from hashell.stack.stonithd.topology import Topology, read_level
+from hashell.stack.stonithd.topology import read_level
 from hashell.stack.stonithd.withdrawal import Withdrawal
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
@@ -55,49 +54,6 @@ from hashell.stack.wire.stonithd.operation import (
 )
 
 _UNKNOWN = 76
-
-
-@dataclass
-class RegistrationResult:
-    """The result of a client's request to add or remove a fence device or fencing level.
-
-    `name` identifies the device or level in the notification to subscribers; if it is empty, none is sent.
-    """
-
-    outcome: Outcome
-    name: str = ""
-    effects: list[Effect] = field(default_factory=list)
-
-
-def change_devices(table: DeviceTable, element: etree._Element, now: float) -> RegistrationResult:
-    """Register or remove a fence device at a client's request (docs/protocols/ipc.md 3.5)."""
-    data = find_data(element, "id")
-    ident = (data.get("id") or "") if data is not None else ""
-    agent = (data.get("agent") or "") if data is not None else ""
-    new = element.get("st_op") == "st_device_register"
-    if data is None or not ident or (new and not agent):
-        return RegistrationResult(Outcome(ExecStatus.INVALID, 2, "A fence device needs an id and an agent"))
-    if not new:
-        return RegistrationResult(SUCCESS, ident, table.remove(ident, api=True, now=now))
-    params = {str(k): str(v) for a in data.iterfind("attributes") for k, v in a.items()}
-    spec = DeviceSpec(ident, agent, params, provides_unfencing=data.get("rsc_provides", "").lower() == "unfencing")
-    return RegistrationResult(SUCCESS, ident, table.register(spec, api=True, now=now))
-
-
-def change_levels(topology: Topology, element: etree._Element) -> RegistrationResult:
-    """Add or remove a fencing level at a client's request."""
-    data = next(element.iter("fencing-level"), None)
-    level = read_level(data) if data is not None else None
-    if level is None:
-        rc = 2 if data is not None else _UNKNOWN
-        return RegistrationResult(Outcome(ExecStatus.INVALID, rc, "A fencing level needs a target and an index"))
-    if element.get("st_op") == "st_level_remove":
-        topology.remove(level[0], level[1])
-    elif not topology.add(*level):
-        return RegistrationResult(
-            Outcome(ExecStatus.INVALID, 2, "A fencing level needs an index from 1 to 9 and devices")
-        )
-    return RegistrationResult(SUCCESS, f"{level[0].value}[{level[1]}]")
 
 
 class Fencer(Operations):
@@ -254,16 +210,41 @@ class Fencer(Operations):
         return effects
 
     def _change_devices(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
-        return self._finish_registration(call, change_devices(self.table, call.element, at.now))
+        """Register or remove a fence device at a client's request (docs/protocols/ipc.md 3.5)."""
+        data = find_data(call.element, "id")
+        ident = (data.get("id") or "") if data is not None else ""
+        agent = (data.get("agent") or "") if data is not None else ""
+        new = call.element.get("st_op") == "st_device_register"
+        if data is None or not ident or (new and not agent):
+            outcome = Outcome(ExecStatus.INVALID, 2, "A fence device needs an id and an agent")
+            return self._finish_registration(call, outcome)
+        if not new:
+            return self.table.remove(ident, api=True, now=at.now) + self._finish_registration(call, SUCCESS, ident)
+        params = {str(k): str(v) for a in data.iterfind("attributes") for k, v in a.items()}
+        spec = DeviceSpec(ident, agent, params, provides_unfencing=data.get("rsc_provides", "").lower() == "unfencing")
+        return self.table.register(spec, api=True, now=at.now) + self._finish_registration(call, SUCCESS, ident)
 
     def _change_levels(self, client: Caller, call: Call, at: InputContext) -> list[Effect]:
-        return self._finish_registration(call, change_levels(self.topology, call.element))
+        """Add or remove a fencing level at a client's request."""
+        data = next(call.element.iter("fencing-level"), None)
+        level = read_level(data) if data is not None else None
+        if level is None:
+            rc = 2 if data is not None else _UNKNOWN
+            outcome = Outcome(ExecStatus.INVALID, rc, "A fencing level needs a target and an index")
+            return self._finish_registration(call, outcome)
+        if call.element.get("st_op") == "st_level_remove":
+            self.topology.remove(level[0], level[1])
+        elif not self.topology.add(*level):
+            outcome = Outcome(ExecStatus.INVALID, 2, "A fencing level needs an index from 1 to 9 and devices")
+            return self._finish_registration(call, outcome)
+        return self._finish_registration(call, SUCCESS, f"{level[0].value}[{level[1]}]")
 
-    def _finish_registration(self, call: Call, done: RegistrationResult) -> list[Effect]:
-        effects = [*done.effects, self._answer(call, messages.reply(call.element, done.outcome))]
+    def _finish_registration(self, call: Call, outcome: Outcome, name: str = "") -> list[Effect]:
+        """Reply to the client, and notify the subscribers if the device or level `name` has changed."""
+        answer = self._answer(call, messages.reply(call.element, outcome))
         op = call.element.get("st_op") or ""
-        told = self._clients.notify(op, SUCCESS, etree.Element(op, st_device_id=done.name)) if done.name else []
-        return effects + told + self._update_watch()
+        told = self._clients.notify(op, SUCCESS, etree.Element(op, st_device_id=name)) if name else []
+        return [answer, *told, *self._update_watch()]
 
     # --- commands of clients
 

@@ -8,8 +8,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.stack.effects import Effect, SendEvent
-from hashell.stack.wire.stonithd.messages import CallOption, client_notification
-from hashell.stack.wire.stonithd.operation import Outcome
+from hashell.stack.wire.stonithd.messages import CallOption
 
 
 @dataclass
@@ -28,28 +27,6 @@ class Caller:
         if (kind := request.get("st_notify_activate")) and kind not in wanted:
             wanted.append(kind)
         self.wanted = tuple(wanted)
-
-
-class Callers:
-    """The fencer's connected IPC clients and their notification subscriptions, by client id."""
-
-    def __init__(self) -> None:
-        self._known: dict[str, Caller] = {}
-
-    def opened(self, client: str, pid: int, *, privileged: bool) -> None:
-        self._known[client] = Caller(client, pid, privileged)
-
-    def closed(self, client: str) -> None:
-        self._known.pop(client, None)
-
-    def get(self, client: str) -> Caller | None:
-        return self._known.get(client)
-
-    def notify(self, kind: str, outcome: Outcome, data: etree._Element | None, only: str = "") -> list[Effect]:
-        """Send a notification to the clients subscribed to its type, or `only` to one of them."""
-        event = client_notification(kind, outcome, data)
-        callers = (caller for caller in self._known.values() if only in ("", caller.id))
-        return [SendEvent(caller.id, event) for caller in callers if kind in caller.wanted]
 
 
 def timeout_events(calls: Sequence[Call], seconds: int) -> list[Effect]:

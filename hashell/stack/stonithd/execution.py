@@ -71,12 +71,6 @@ class Execution:
         # By target and device: the last operation whose `off` on this node has destroyed the target's state.
         self._destroyed: dict[tuple[str, str], str] = {}
 
-    def query(self, command: etree._Element, at: InputContext, send: Send) -> list[Effect]:
-        """Reply to the coordinating fencer with the local devices that can perform its fencing operation."""
-        action, target = command.get("st_device_action") or "", command.get("st_target") or ""
-
-        return self.list_devices(command, action, target, at, send)
-
     def list_devices(
         self, command: etree._Element, action: str, target: str, at: InputContext, send: Send
     ) -> list[Effect]:

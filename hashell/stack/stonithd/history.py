@@ -83,8 +83,8 @@ class History:
         ]
         return done[-1] if done else None
 
-    def clean(self, target: str) -> int:
-        """Delete a node's completed operations from the fencing history, and return their number.
+    def clean(self, target: str) -> None:
+        """Delete a node's completed operations from the fencing history.
 
         An empty node name means all nodes.
         """
@@ -93,4 +93,3 @@ class History:
         ]
         for ident in gone:
             del self.ops[ident]
-        return len(gone)

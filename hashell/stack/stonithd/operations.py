@@ -14,9 +14,9 @@ from lxml import etree
 
 from hashell.model.events import Event, EventId
 from hashell.model.values.scalars import integer_of
-from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
+from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, SendEvent, SendPeer
 from hashell.stack.stonithd import coordinator
-from hashell.stack.stonithd.client_requests import Call, Callers, timeout_events
+from hashell.stack.stonithd.client_requests import Call, Caller, timeout_events
 from hashell.stack.stonithd.device_queues import RunQueue
 from hashell.stack.stonithd.device_registry import DeviceTable
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
@@ -66,7 +66,7 @@ class Operations:
             self.table, self._redundancy, self.history, self.nodes, self._power, self._power_ons, self._self_fencing
         )
         self._members: list[str] = []
-        self._clients = Callers()
+        self._clients: dict[str, Caller] = {}
         self._owned: dict[str, OwnedOperation] = {}  # by id: the operations that this fencer coordinates
         self._calls: dict[str, list[Call]] = {}  # by operation id: the client calls awaiting its result
         self._duplicates: dict[str, list[str]] = {}
@@ -75,16 +75,17 @@ class Operations:
         self._survived: FenceOp | None = None  #: the fencing that this node has outlived, until it is unfenced
         self._uses_unfencing = False  #: by the CIB, even if this node may not use the device or lacks its metadata
 
-    @property
-    def nodeids(self) -> dict[str, str]:
-        """Node ids by node name in lower case, as far as they are known."""
-        return self.nodes.by_name
-
     def _build_greeting(self) -> etree._Element:
         return self._process.add_identity(self._self_fencing.greeting())
 
     def _answer(self, call: Call, element: etree._Element) -> ReplyClient:
         return ReplyClient(call.client, call.request_id, element, bool(call.options & CallOption.SYNC))
+
+    def _notify(self, kind: str, outcome: Outcome, data: etree._Element | None, only: str = "") -> list[Effect]:
+        """Send a notification to the clients subscribed to its type, or `only` to one of them."""
+        event = messages.client_notification(kind, outcome, data)
+        callers = (caller for caller in self._clients.values() if only in ("", caller.id))
+        return [SendEvent(caller.id, event) for caller in callers if kind in caller.wanted]
 
     def _carry_out(self, op: FenceOp, call: Call) -> list[Effect]:
         """Start coordinating a client's fencing operation, or hand it to a peer if this node is the target."""
@@ -255,7 +256,7 @@ class Operations:
             effects += self._self_fencing.record_fencing(op.target)
         effects += self._answer_op(op)
         self._note_own_fencing(op, is_late=False)
-        effects += self._clients.notify("st_notify_fence", outcome, self._build_notification(op))
+        effects += self._notify("st_notify_fence", outcome, self._build_notification(op))
         return effects + self._end_duplicates(op)
 
     def _note_own_fencing(self, op: FenceOp, *, is_late: bool) -> bool:
@@ -294,7 +295,7 @@ class Operations:
         """Notify one client, or all, of the fencing that this node has survived, if there is one."""
         if self._survived is None:
             return []
-        return self._clients.notify("st_notify_fence", SUCCESS, self._build_notification(self._survived), client)
+        return self._notify("st_notify_fence", SUCCESS, self._build_notification(self._survived), client)
 
     def _build_notification(self, op: FenceOp) -> etree._Element:
         """Build the notification that reports a finished fencing operation to the fencer's clients.

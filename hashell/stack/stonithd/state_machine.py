@@ -109,12 +109,12 @@ class Fencer(Operations):
     # --- clients
 
     def client_opened(self, client: str, pid: int, *, privileged: bool = True) -> list[Effect]:
-        self._clients.opened(client, pid, privileged=privileged)
+        self._clients[client] = Caller(client, pid, privileged)
         return []
 
     def client_closed(self, client: str, at: InputContext) -> list[Effect]:
         """Forget a disconnected client of the fencer. The fencing operations that it requested continue."""
-        self._clients.closed(client)
+        self._clients.pop(client, None)
         return []
 
     def client_request(self, client: str, request_id: int, element: etree._Element, at: InputContext) -> list[Effect]:
@@ -243,7 +243,7 @@ class Fencer(Operations):
         """Reply to the client, and notify the subscribers if the device or level `name` has changed."""
         answer = self._answer(call, messages.reply(call.element, outcome))
         op = call.element.get("st_op") or ""
-        told = self._clients.notify(op, SUCCESS, etree.Element(op, st_device_id=name)) if name else []
+        told = self._notify(op, SUCCESS, etree.Element(op, st_device_id=name)) if name else []
         return [answer, *told, *self._update_watch()]
 
     # --- commands of clients
@@ -474,7 +474,8 @@ class Fencer(Operations):
         op = self.history.ops[ident]
         is_redundant = action == "reboot" and self._redundancy.outcome(op) is not None
         effects = [] if is_redundant else self._power_ons.handle_request(op, at.now)
-        return effects + self._execution.query(element, at, lambda answer: [SendPeer(answer, sender)])
+        reply = self._execution.list_devices(element, action, target, at, lambda answer: [SendPeer(answer, sender)])
+        return effects + reply
 
     def _peer_fence(self, sender: str, element: etree._Element, at: InputContext) -> list[Effect]:
         """Execute a fencing action that the coordinating fencer has delegated to this node."""
@@ -542,7 +543,7 @@ class Fencer(Operations):
         if op.completed and (op.target.lower() != self.local.lower() or op.join is None):
             own = self._report_own_fencing() if self._note_own_fencing(op, is_late=True) else []
             own += self._power_ons.handle_result(op, at.now, is_witnessed=False)
-            return own + self._clients.notify("st_notify_history", SUCCESS, None)
+            return own + self._notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY_FENCED and not by_hand:
             self._redundancy.fenced(op, at.now, member=self._execution.is_member(op.target))
         return self._finish(op, at.wall, at.now)
@@ -570,10 +571,10 @@ class Fencer(Operations):
         if options & CallOption.CLEANUP:
             data = find_data(element, "st_target")
             self.history.clean((data.get("st_target") or "") if data is not None else "")
-            return self._clients.notify("st_notify_history", SUCCESS, None)
+            return self._notify("st_notify_history", SUCCESS, None)
         if sender == self.local:
             self._telling.heard(all_known=True)
-            return self._clients.notify("st_notify_history_synced", SUCCESS, None)
+            return self._notify("st_notify_history_synced", SUCCESS, None)
         merged = history_sync.merge(self.history, element, self.local, at.wall, self._stays_pending)
         self._telling.heard(all_known=not merged.news)
         tell = [op for op in merged.news if op.id not in self._announced]
@@ -589,8 +590,8 @@ class Fencer(Operations):
             effects += self._power_ons.handle_result(op, at.now, is_witnessed=False)
         self._power_ons.note_heard(sender)
         if merged.changed:
-            effects += self._clients.notify("st_notify_history", SUCCESS, None)
-        return effects + self._clients.notify("st_notify_history_synced", SUCCESS, None)
+            effects += self._notify("st_notify_history", SUCCESS, None)
+        return effects + self._notify("st_notify_history_synced", SUCCESS, None)
 
     # --- agents and timers
 

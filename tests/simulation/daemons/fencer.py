@@ -129,7 +129,7 @@ class FencerProcess(Process):
 
     def _peers(self, change: GroupChange) -> None:
         for peer in change.members:
-            self.core.nodeids.setdefault(peer.name.lower(), str(peer.nodeid))
+            self.core.nodes.by_name.setdefault(peer.name.lower(), str(peer.nodeid))
         names = [[peer.name for peer in peers] for peers in (change.members, change.joined, change.left)]
         resumed = [peer.name for peer in change.joined if peer.resumed]
         self.perform(self.core.members(names[0], names[1], names[2], self.now(), resumed))

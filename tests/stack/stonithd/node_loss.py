@@ -13,7 +13,7 @@ def cluster(*, seconds: float = 1.0, member: bool = True) -> Bus:
     bus = Bus(*ALL)
     for core in bus.cores.values():
         core.set_membership(ALL)
-        core.nodeids.update({name: name[1:] if member else name for name in ALL})
+        core.nodes.by_name.update({name: name[1:] if member else name for name in ALL})
     bus.device("n2", "F")
     bus.behaviour = lambda node, options: (seconds, GOOD)
     return bus

@@ -77,7 +77,7 @@ def test_configured_actions_replace_the_requested_ones(configured: str, expected
 @pytest.mark.parametrize(("target", "nodeid"), [("n2", "2"), ("remote", None)])
 def test_only_cluster_nodes_have_a_nodeid(target: str, nodeid: str | None) -> None:
     bus = Bus("n1", "n2")
-    bus.cores["n1"].nodeids["remote"] = "remote"
+    bus.cores["n1"].nodes.by_name["remote"] = "remote"
     bus.metadata["fence_x"] = declaring("nodeid")
     bus.device("n1", "F", pcmk_host_check="status")
     bus.fence(bus.client("n1"), target)

@@ -116,7 +116,7 @@ def test_new_dc_does_not_repeat_a_fencing_requested_by_the_previous_dc() -> None
     bus = Bus(*ALL, "n4")
     for core in bus.cores.values():
         core.set_membership([*ALL, "n4"])
-        core.nodeids.update({name: name[1:] for name in bus.cores})
+        core.nodes.by_name.update({name: name[1:] for name in bus.cores})
     bus.device("n2", "F")
     bus.behaviour = lambda node, options: (5, GOOD)
     lose(bus, "n3")

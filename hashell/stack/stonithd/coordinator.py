@@ -26,12 +26,18 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.result_codes import ExecStatus
-from hashell.model.text.xml_format import replace_invalid_xml
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.stonithd import watchdog_fencing
 from hashell.stack.stonithd.membership_view import MembershipView
 from hashell.stack.stonithd.offers import Offer, read_offers
-from hashell.stack.stonithd.owned_operation import TIMEOUT_SHARE, OwnedOperation, PeerAnswer, command_for, end
+from hashell.stack.stonithd.owned_operation import (
+    TIMEOUT_SHARE,
+    OwnedOperation,
+    PeerAnswer,
+    build_request,
+    command_for,
+    end,
+)
 from hashell.stack.stonithd.redundant_requests import ALREADY_FENCED
 from hashell.stack.stonithd.self_fencing import AGENT
 from hashell.stack.wire.stonithd import messages
@@ -43,18 +49,7 @@ def begin(drive: OwnedOperation) -> list[Effect]:
     op = drive.op
     drive.level = min(drive.levels, default=0)
     drive.phase = _first_phase(drive)
-    query = etree.Element("stonith_command", t=messages.TYPE, st_op="st_query")
-    for name in ("st_callid", "st_callopt"):
-        query.set(name, drive.call[name])
-    query.set("st_remote_op", op.id)
-    if drive.relay:
-        query.set("st_remote_op_relay", drive.relay)
-    query.set("st_target", op.target)
-    query.set("st_device_action", op.action)
-    query.set("st_origin", op.origin)
-    query.set("st_clientid", op.client_id)
-    query.set("st_clientname", replace_invalid_xml(op.client_name))
-    query.set("st_timeout", str(drive.base_timeout))
+    query = build_request(drive, "st_query", op.action, drive.base_timeout, drive.relay)
     return [SendPeer(query), SetTimer(f"op:query:{op.id}", TIMEOUT_SHARE * drive.base_timeout)]
 
 

@@ -83,10 +83,7 @@ def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
 
     Peers reply with any entries that they have and the message does not list.
     """
-    options = int(CallOption.BROADCAST | CallOption.DISCARD_REPLY)
-    message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
-    message.set("st_callopt", str(options))
-    wrapper = etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
+    message, wrapper = _build_message(CallOption.BROADCAST)
     history = etree.SubElement(wrapper, "st_history")
     history.extend([messages.history_entry(op, with_id=True) for op in ops if _is_shared(op)])
     return message
@@ -97,13 +94,17 @@ def cleanup_message(target: str) -> etree._Element:
 
     An empty node name means all nodes.
     """
-    options = int(CallOption.CLEANUP | CallOption.DISCARD_REPLY)
-    message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
-    message.set("st_callopt", str(options))
-    wrapper = etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
+    message, wrapper = _build_message(CallOption.CLEANUP)
     if target:
         wrapper.set("st_target", target)
     return message
+
+
+def _build_message(option: CallOption) -> tuple[etree._Element, etree._Element]:
+    """Return a history broadcast, and the element in it that takes the content."""
+    message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
+    message.set("st_callopt", str(int(option | CallOption.DISCARD_REPLY)))
+    return message, etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
 
 
 def merge(

@@ -89,19 +89,27 @@ class OwnedOperation:
         return steps
 
 
+def build_request(drive: OwnedOperation, kind: str, action: str, timeout: int, relay: str = "") -> etree._Element:
+    """Build a message to the peers about an operation. `kind` is `st_query` or `st_fence`."""
+    op = drive.op
+    request = etree.Element("stonith_command", t=messages.TYPE, st_op=kind)
+    for name in ("st_callid", "st_callopt"):
+        request.set(name, drive.call[name])
+    request.set("st_remote_op", op.id)
+    if relay:
+        request.set("st_remote_op_relay", relay)
+    request.set("st_target", op.target)
+    request.set("st_device_action", action)
+    request.set("st_origin", op.origin)
+    request.set("st_clientid", op.client_id)
+    request.set("st_clientname", replace_invalid_xml(op.client_name))
+    request.set("st_timeout", str(timeout))
+    return request
+
+
 def command_for(drive: OwnedOperation, action: str, timeout: int, delay: int, device: str) -> etree._Element:
     """Build the `st_fence` command that delegates an action to a peer."""
-    op = drive.op
-    command = etree.Element("stonith_command", t=messages.TYPE, st_op="st_fence")
-    for name in ("st_callid", "st_callopt"):
-        command.set(name, drive.call[name])
-    command.set("st_remote_op", op.id)
-    command.set("st_target", op.target)
-    command.set("st_device_action", action)
-    command.set("st_origin", op.origin)
-    command.set("st_clientid", op.client_id)
-    command.set("st_clientname", replace_invalid_xml(op.client_name))
-    command.set("st_timeout", str(timeout))
+    command = build_request(drive, "st_fence", action, timeout)
     command.set("st_delay", str(delay))
     if device:
         command.set("st_device_id", device)

@@ -48,6 +48,16 @@ class _Request:
     now: float
     options: int
 
+    @property
+    def resource_id(self) -> str | None:
+        rsc = messages.find(self.element, "lrmd_rsc")
+        return rsc.get("lrmd_rsc_id") if rsc is not None else None
+
+    @property
+    def agent(self) -> AgentId | None:
+        rsc = messages.find(self.element, "lrmd_rsc")
+        return messages.read_agent(rsc) if rsc is not None else None
+
 
 class Executor:
     """The state of one executor. `started` is its monotonic start time, for the uptime reported to clients."""
@@ -59,7 +69,7 @@ class Executor:
         self._clients: dict[str, _Client] = {}
         self._left: list[str] = []  # disconnected cluster nodes whose connection another node took over
         self._queues = Queues(self._notify_result)
-        self._resources = self._queues.resources
+        self.resources = self._queues.resources  #: the registered resources by id
         self._alerts: dict[int, QueuedOperation] = {}
         self._alerts_told = 0
         self._wait_for_metadata: dict[AgentId, list[_Request]] = {}
@@ -74,11 +84,6 @@ class Executor:
             "lrmd_alert_exec": self._alert,
             "lrmd_rsc_metadata": self._metadata,
         }
-
-    @property
-    def resources(self) -> dict[str, Resource]:
-        """The registered resources by id, for inspection."""
-        return self._resources
 
     # --- clients
 
@@ -106,7 +111,7 @@ class Executor:
             if any(other.host for other in self._clients.values()):
                 return effects
             gone, self._left = self._left, []
-        for resource in self._resources.values():
+        for resource in self.resources.values():
             if resource.options & DROP_RECURRING:
                 for op in resource.recurring():
                     if op.client in gone:
@@ -183,12 +188,8 @@ class Executor:
 
     # --- resources
 
-    def _find_resource(self, request: _Request) -> Resource | None:
-        rsc = messages.find(request.element, "lrmd_rsc")
-        return self._resources.get(rsc.get("lrmd_rsc_id") or "") if rsc is not None else None
-
     def _info(self, request: _Request) -> list[Effect]:
-        resource = self._find_resource(request)
+        resource = self.resources.get(request.resource_id or "")
         if resource is None:
             return [self._reply(request, -messages.ENODEV, "process_lrmd_get_rsc_info")]
         answer = messages.reply("process_lrmd_get_rsc_info", 0, request.call_id)
@@ -197,51 +198,42 @@ class Executor:
         return [ReplyClient(request.client.id, request.id, answer)]
 
     def _register(self, request: _Request) -> list[Effect]:
-        rsc = messages.find(request.element, "lrmd_rsc")
-        agent = messages.read_agent(rsc) if rsc is not None else None
-        name = (rsc.get("lrmd_rsc_id") or "") if rsc is not None else ""
+        name, agent = request.resource_id, request.agent
         if agent is None or not name:
             text = "cannot register a resource without an id, class and type"
             return [LogLine("warning", text), self._reply(request, -messages.EINVAL)]
         effects: list[Effect] = []
-        old = self._resources.get(name)
+        old = self.resources.get(name)
         if old is not None and old.agent == agent:
             old.options = request.options
         else:
-            self._resources[name] = Resource(name, agent, request.options)
+            self.resources[name] = Resource(name, agent, request.options)
             if old is not None:
                 effects += self._queues.cancel_all(old)
         effects.append(self._reply(request, 0))
         return effects + self._broadcast(messages.generic_notify(0, request.call_id, "lrmd_rsc_register", name))
 
     def _unregister(self, request: _Request) -> list[Effect]:
-        resource = self._find_resource(request)
-        if resource is None:
-            # As in Pacemaker, unregistering an unknown resource succeeds, and clients wait for the event.
-            rsc = messages.find(request.element, "lrmd_rsc")
-            name = rsc.get("lrmd_rsc_id") if rsc is not None else None
-            if not name:
-                return [self._reply(request, -messages.ENODEV)]
-            event = messages.generic_notify(0, request.call_id, "lrmd_rsc_unregister", name)
-            return [self._reply(request, 0), *self._broadcast(event)]
-        rc = -messages.EINPROGRESS if resource.active else 0
-        del self._resources[resource.id]
-        effects = self._queues.cancel_all(resource)
+        name = request.resource_id
+        if not name:
+            return [self._reply(request, -messages.ENODEV)]
+        # As in Pacemaker, unregistering an unknown resource succeeds, and clients wait for the event.
+        resource = self.resources.pop(name, None)
+        rc = -messages.EINPROGRESS if resource is not None and resource.active else 0
+        effects = self._queues.cancel_all(resource) if resource is not None else []
         effects.append(self._reply(request, rc))
-        event = messages.generic_notify(rc, request.call_id, "lrmd_rsc_unregister", resource.id)
-        return effects + self._broadcast(event)
+        return effects + self._broadcast(messages.generic_notify(rc, request.call_id, "lrmd_rsc_unregister", name))
 
     def _poke(self, request: _Request) -> list[Effect]:
         event = messages.generic_notify(0, request.call_id, "lrmd_rsc_poke", "")
         return [self._reply(request, 0), *self._broadcast(event)]
 
     def _get_recurring(self, request: _Request) -> list[Effect]:
-        rsc = messages.find(request.element, "lrmd_rsc")
-        wanted = rsc.get("lrmd_rsc_id") if rsc is not None else None
-        if wanted is not None and wanted not in self._resources:
+        wanted = request.resource_id
+        if wanted is not None and wanted not in self.resources:
             return [self._reply(request, -messages.ENODEV, "process_lrmd_get_recurring")]
         answer = messages.reply("process_lrmd_get_recurring", 0, request.call_id)
-        for resource in self._resources.values():
+        for resource in self.resources.values():
             if wanted in (None, resource.id):
                 item = etree.SubElement(answer, "lrmd_rsc", {"lrmd_rsc_id": resource.id})
                 for op in resource.recurring():
@@ -261,7 +253,7 @@ class Executor:
         op = messages.read_operation(rsc) if rsc is not None else None
         if op is None or not op.resource:
             return messages.EINVAL
-        resource = self._resources.get(op.resource)
+        resource = self.resources.get(op.resource)
         if resource is None:
             return messages.ENODEV
         return (resource, op) if op.action else messages.EINVAL
@@ -338,7 +330,7 @@ class Executor:
 
     def failure_suspected(self, name: str, cause: str, now: float) -> list[Effect]:
         """Handle an event that suggests that a resource has failed, by bringing its recurring monitor forward."""
-        resource = self._resources.get(name)
+        resource = self.resources.get(name)
         return [] if resource is None else self._queues.bring_monitor_forward(resource, cause, now)
 
     def list_running(self) -> list[AgentJob]:
@@ -373,8 +365,7 @@ class Executor:
         return effects + self._notify_result(op, "lrmd_alert_exec")
 
     def _metadata(self, request: _Request) -> list[Effect]:
-        rsc = messages.find(request.element, "lrmd_rsc")
-        agent = messages.read_agent(rsc) if rsc is not None else None
+        agent = request.agent
         if agent is None:
             return [self._reply(request, -messages.EINVAL)]
         waiting = self._wait_for_metadata.setdefault(agent, [])

@@ -12,7 +12,6 @@ import os
 import sys
 import uuid
 from collections.abc import Mapping
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, ClassVar
 
@@ -66,14 +65,6 @@ class BadPort(Diagnostic):
     helps = "set a number between 1 and 65535, or unset it for 3121"
 
 
-@dataclass
-class _Host:
-    """A cluster node's connection to this Pacemaker Remote daemon."""
-
-    id: str
-    stream: RemoteStream
-
-
 class RemoteNodeDaemon(ExecutorBase):
     """The executor and IPC proxy of a remote node. `environment` holds Pacemaker's `PCMK_*` settings."""
 
@@ -82,7 +73,7 @@ class RemoteNodeDaemon(ExecutorBase):
         super().__init__(settings, stop, "remoted")
         self.port = 0  # the bound port, once listening
         self._environment = environment
-        self._hosts: dict[str, _Host] = {}
+        self._hosts: dict[str, RemoteStream] = {}  # the cluster nodes' connections, by client id
         self._relay = Relay(self._notify)
         self._endpoints = self.own(Endpoints(settings, self._relay))
         self._listening: asyncio.Server | None = None
@@ -136,39 +127,39 @@ class RemoteNodeDaemon(ExecutorBase):
 
     async def close(self) -> None:
         self._stop_listening()
-        for host in list(self._hosts.values()):
-            host.stream.close()
+        for stream in list(self._hosts.values()):
+            stream.close()
         await super().close()
 
     # -- cluster nodes ---------------------------------------------------------------------------------------
 
     def _came(self, stream: RemoteStream) -> None:
-        host = _Host(str(uuid.uuid4()), stream)
-        self._hosts[host.id] = host
+        host = str(uuid.uuid4())
+        self._hosts[host] = stream
         stream.on_message = lambda element: self._handle_message(host, element)
         stream.on_closed = lambda reason: self._handle_disconnect(host, reason)
         log.info("accepted a Pacemaker Remote connection from %s", stream.peer)
-        self.deliver(lambda core: core.connected(host.id, host=True))
+        self.deliver(lambda core: core.connected(host, host=True))
 
-    def _handle_disconnect(self, host: _Host, reason: str) -> None:
-        log.info("the Pacemaker Remote connection from %s ended: %s", host.stream.peer, reason)
-        del self._hosts[host.id]
-        self._relay.remove_host(host.id)
+    def _handle_disconnect(self, host: str, reason: str) -> None:
+        log.info("the Pacemaker Remote connection from %s ended: %s", self._hosts[host].peer, reason)
+        del self._hosts[host]
+        self._relay.remove_host(host)
         self._endpoints.follow()
-        self.deliver(lambda core: core.client_closed(host.id, self.now()))
+        self.deliver(lambda core: core.client_closed(host, self.now()))
         if self._leaving and not self._relay.host:
             self.end(ExitCode.OK)
 
-    def _handle_message(self, host: _Host, element: etree._Element) -> None:
+    def _handle_message(self, host: str, element: etree._Element) -> None:
         number = number_of(element)
         if element.tag == PROXY:
             self._handle_proxy_message(host, element)
-            self.deliver(lambda core: core.acknowledge(host.id, number))
+            self.deliver(lambda core: core.acknowledge(host, number))
             return
-        self.deliver(lambda core: core.client_request(host.id, number, element, self.now()))
+        self.deliver(lambda core: core.client_request(host, number, element, self.now()))
         op = element.get("lrmd_op")
         if op == "register" and element.get("lrmd_is_ipc_provider") == "true":
-            self._relay.add_host(host.id)
+            self._relay.add_host(host)
             self._endpoints.follow()
             if element.get("lrmd_protocol_version") not in ("1.0", "1.1"):
                 self._ask_for_schemas()
@@ -178,7 +169,7 @@ class RemoteNodeDaemon(ExecutorBase):
             )
             self.end(ExitCode.FATAL)
 
-    def _handle_proxy_message(self, host: _Host, element: etree._Element) -> None:
+    def _handle_proxy_message(self, host: str, element: etree._Element) -> None:
         op = element.get("lrmd_ipc_op")
         if op == "shutdown_nack" and self._leaving:
             log.info("exiting with resources still running on this remote node, because of maintenance mode")
@@ -186,7 +177,7 @@ class RemoteNodeDaemon(ExecutorBase):
         elif op == "shutdown_ack":
             log.info("the cluster is moving all resources off this remote node")
         else:
-            self._relay.heard(host.id, element)
+            self._relay.heard(host, element)
 
     def _ask_for_schemas(self) -> None:
         known = schemas.newest(os.listdir(schemas.INSTALLED)) if schemas.INSTALLED.is_dir() else ""
@@ -201,7 +192,7 @@ class RemoteNodeDaemon(ExecutorBase):
 
     def _notify(self, host: str, element: etree._Element) -> None:
         if host in self._hosts:
-            self._hosts[host].stream.send(with_remote_header(element, NOTIFY))
+            self._hosts[host].send(with_remote_header(element, NOTIFY))
 
     def _route_effect(self, kind: type[Effect]) -> Any:
         """Return a handler that delivers executor replies or events to a local client or a connected cluster node."""
@@ -212,7 +203,7 @@ class RemoteNodeDaemon(ExecutorBase):
                 local(effect)
             elif isinstance(effect, ReplyClient):
                 answer = with_remote_header(effect.element, REPLY, effect.request_id)
-                self._hosts[effect.client_id].stream.send(answer)
+                self._hosts[effect.client_id].send(answer)
             else:
                 self._notify(effect.client_id, effect.element)
 

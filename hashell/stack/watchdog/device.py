@@ -12,7 +12,6 @@ import signal
 import stat
 import subprocess
 import time
-from contextlib import suppress
 from pathlib import Path
 
 log = logging.getLogger("watchdog")
@@ -195,7 +194,7 @@ def stop_feeder(device: Path) -> bool:
     """
     arguments, found = os.fsencode(f"\0{_FEEDER_NAME}\0{device}\0"), False
     for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError):
+        with contextlib.suppress(OSError):
             # The name comes first: reading the command line of a process that hangs in I/O can block.
             is_shell = process.stat().st_uid == os.geteuid() and (process / "comm").read_bytes() == b"sh\n"
             if is_shell and (process / "cmdline").read_bytes().endswith(arguments):

@@ -7,8 +7,6 @@ import contextlib
 import logging
 import time
 
-from lxml import etree
-
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.faults import Fault, FaultId
 from hashell.model.options.self_fencing import read_watchdog_option_ms
@@ -39,10 +37,6 @@ _IDLE_SECONDS = 1.0
 _LEAST_SECONDS = 1
 _GROUP = group_name("crmd")  # the controllers' group; a node that leaves it is fenced
 _FAILURES = (IpcError, CibError, CorosyncError, CodecError, TimeoutError, OSError, ValueError)
-
-
-def _ignore(*_: object) -> None:
-    """Ignore CPG callbacks; this client joins no group."""
 
 
 class WatchdogManager:
@@ -135,21 +129,18 @@ class WatchdogManager:
             self._clear_refusal()
 
     async def _read_option(self) -> int:
-        found = await self._ask_cib(_OPTION)
-        return 0 if found is None else read_watchdog_option_ms(CibQuery(found).options().sources())
-
-    async def _ask_cib(self, path: str) -> etree._Element | None:
         client = CibClient(self._settings, _CLIENT, rw=False)
         try:
             async with asyncio.timeout(_ANSWER_SECONDS):
                 await client.connect()
-                return await client.call("cib_query", section=path, options=CallOption.XPATH)
+                found = await client.call("cib_query", section=_OPTION, options=CallOption.XPATH)
         except CibError as error:
             if error.rc != Rc.ENXIO:
                 raise
-            return None
+            return 0
         finally:
             await client.close()
+        return 0 if found is None else read_watchdog_option_ms(CibQuery(found).options().sources())
 
     # -- feeding ---------------------------------------------------------------------------------------------
 
@@ -161,7 +152,7 @@ class WatchdogManager:
         except _FAILURES as error:
             log.debug("cannot check the node's health: %s", str(error) or "no answer in time")
             well = False
-            await self._disconnect()
+            await self.close()
         if self._watchdog is not watchdog or not self._keeper.record_check(
             well=well, asked=asked, now=time.monotonic()
         ):
@@ -213,7 +204,7 @@ class WatchdogManager:
         if self._keeper.armed and read_informed(self._settings).is_proved:
             return True
         if self._groups is None or self._votes is None:
-            self._groups = CpgClient(self._settings, on_deliver=_ignore, on_confchg=_ignore)
+            self._groups = CpgClient(self._settings, on_deliver=lambda *_: None, on_confchg=lambda _: None)
             self._votes = VotequorumClient(self._settings)
             await self._groups.connect()
             await self._votes.connect()
@@ -225,12 +216,9 @@ class WatchdogManager:
         members = [member.nodeid for member in await self._groups.members(_GROUP)]
         return (self._node in members or not self.needs_controller) and bool(info.flags & INFO_QUORATE)
 
-    async def _disconnect(self) -> None:
+    async def close(self) -> None:
         clients, self._groups, self._votes = (self._groups, self._votes), None, None
         for client in clients:
             if client is not None:
                 with contextlib.suppress(*_FAILURES):
                     await client.close()
-
-    async def close(self) -> None:
-        await self._disconnect()

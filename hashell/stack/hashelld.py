@@ -167,10 +167,6 @@ def build_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def parse_arguments(argv: list[str]) -> argparse.Namespace:
-    return build_parser().parse_args(argv)
-
-
 def load_settings(arguments: argparse.Namespace) -> NodeSettings:
     """Build the node settings from the command-line options. Raises HashellError."""
     settings = read_settings(arguments.settings) if arguments.settings else NodeSettings()
@@ -440,7 +436,7 @@ def _await_start(read: int, logfile: Path) -> int:
 
 def main(argv: list[str] | None = None) -> int:
     """Run `hashelld` and return its exit code."""
-    arguments = parse_arguments(sys.argv[1:] if argv is None else argv)
+    arguments = build_parser().parse_args(argv)
     sanitize_daemon_environment(os.environ)
     if arguments.remote:
         become_remote(arguments.settings)

@@ -123,7 +123,7 @@ def _settings_file(name: str, value: object, folder: Path) -> None:
     data = json.loads(embedded_plan.node_settings(PLAN, folder, PLAN.names[0]).to_json())
     path = folder / "settings.json"
     path.write_text(json.dumps({**data, name: value}))
-    arguments = hashelld.parse_arguments(["--settings", str(path)])
+    arguments = hashelld.build_parser().parse_args(["--settings", str(path)])
     settings = hashelld.load_settings(arguments)
     settings.ipc_name("cib_rw").encode()
     for place in (settings.cib_dir, settings.run_dir, settings.corosync_conf, settings.log_dir):

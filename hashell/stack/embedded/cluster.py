@@ -168,7 +168,7 @@ class EmbeddedCluster:
         if nodes is not None and not 1 <= nodes <= plan.NODES_MAX:
             raise HashellError(BadNodeCount(nodes=nodes))
         known = self._read_plan(required=nodes is None)
-        self.plan: Plan = known or self._new_plan(nodes or 1)
+        self.plan: Plan = known or Plan(nodes or 1, 0, plan.make_prefix(self.base, os.getuid()))
         if known and nodes is not None and known.nodes != nodes:
             if any(self.node_running(name) for name in known.names):
                 raise HashellError(ClusterRuns(folder=str(self.base), nodes=known.nodes))
@@ -205,9 +205,6 @@ class EmbeddedCluster:
             if required:
                 raise HashellError(NoCluster(folder=str(self.base), reason=f"{path}: {error}")) from None
         return None
-
-    def _new_plan(self, nodes: int) -> Plan:
-        return Plan(nodes, 0, plan.make_prefix(self.base, os.getuid()))
 
     def _write(self, claims: contextlib.ExitStack | None = None) -> None:
         """Write the embedded cluster's cluster.json and each node's configuration files.

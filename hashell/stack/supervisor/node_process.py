@@ -39,7 +39,7 @@ from hashell.stack.supervisor import state_machine
 from hashell.stack.supervisor.fault_tracker import FaultTracker
 from hashell.stack.supervisor.hang_detector import PERIOD
 from hashell.stack.supervisor.liveness_checks import LivenessChecks
-from hashell.stack.supervisor.node_lock import NodeLock
+from hashell.stack.supervisor.node_lock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.panic import panic
 from hashell.stack.supervisor.preloading import freeze_heap
 from hashell.stack.supervisor.socket_names import HeldNames
@@ -65,11 +65,10 @@ _MEND = "mend"
 _MEND_SECONDS = 1.0
 _ERROR_PAUSE_SECONDS = 0.1
 _SIGNALS = (signal.SIGCHLD, signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
-_SUPERVISOR = "hashelld"
 
 Main = Callable[..., Awaitable[int]]
 
-log = logging.getLogger(_SUPERVISOR)
+log = logging.getLogger(SUPERVISOR)
 
 
 class PauseLimit:
@@ -142,7 +141,7 @@ class NodeProcess:
         signal.signal(signal.SIGHUP, signal.SIG_IGN)
         self._selector.register(self._wake_read, selectors.EVENT_READ, self._signalled)
         self._selector.register(self._faults_read, selectors.EVENT_READ, self._read_faults)
-        sender = FaultSender(self._faults_write, _SUPERVISOR)
+        sender = FaultSender(self._faults_write, SUPERVISOR)
         logging.getLogger().addHandler(sender)
         if state_machine.PACEMAKERD not in self._specs:
             self._timers[_PROBE] = time.monotonic()

@@ -96,8 +96,7 @@ class PacemakerdService(Daemon[None]):
         self.pids: dict[str, int] = {}
         self.checked = int(time.time())
         self._control = control
-        keeping = None if settings.embedded else WatchdogManager(settings)
-        self._watchdog = self.own(keeping) if keeping else None
+        self._watchdog = None if settings.embedded else self.own(WatchdogManager(settings))
         self._vote: ShutdownVote | None = None
         self._quorum: QuorumLoss | None = None  #: followed from the first ping of sbd
         self._silent = PublishedAttribute(settings, unresponsive_daemons.ATTRIBUTE)

@@ -77,7 +77,7 @@ def test_ring_options_select_the_daemons():
     assert [spec.name for spec in hashelld.choose_daemons(with_corosync=False, only_ring=True)] == ["membership"]
     assert "membership" not in [spec.name for spec in hashelld.choose_daemons(with_corosync=True)]
     with pytest.raises(SystemExit) as caught:
-        hashelld.parse_arguments(["--only-ring", "--ring", "corosync"])
+        hashelld.build_parser().parse_args(["--only-ring", "--ring", "corosync"])
     assert caught.value.code == ExitCode.USAGE
 
 

@@ -152,7 +152,7 @@ class WatchdogManager:
         except _FAILURES as error:
             log.debug("cannot check the node's health: %s", str(error) or "no answer in time")
             well = False
-            await self.close()
+            await self._disconnect()
         if self._watchdog is not watchdog or not self._keeper.record_check(
             well=well, asked=asked, now=time.monotonic()
         ):
@@ -216,9 +216,12 @@ class WatchdogManager:
         members = [member.nodeid for member in await self._groups.members(_GROUP)]
         return (self._node in members or not self.needs_controller) and bool(info.flags & INFO_QUORATE)
 
-    async def close(self) -> None:
+    async def _disconnect(self) -> None:
         clients, self._groups, self._votes = (self._groups, self._votes), None, None
         for client in clients:
             if client is not None:
                 with contextlib.suppress(*_FAILURES):
                     await client.close()
+
+    async def close(self) -> None:
+        await self._disconnect()

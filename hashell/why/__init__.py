@@ -1,7 +1,7 @@
 """The `why` command's explanations of resource placement, based on the reasons that the scheduler records.
 
-`explain.explain_resource` runs the scheduler with recording enabled and returns an `Explanation`, which `explain`
-renders as lines. The detail views add failures, operations and logs.
+`build_explanation` runs the scheduler with recording enabled and returns an `Explanation`, which `render_explanation`
+turns into lines. The detail views add failures, operations and logs.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Processing of a CIB request: run the operation on a copy, check and version the result, and build the patchset.
 
 `perform` returns a new tree, so references to the old one stay valid. The steps follow docs/protocols/daemons.md 2.4;
-the operations themselves are in `edit`. Both the CIB manager and the shell's file mode use this module.
+the operations themselves are in `xml_operations`. Both the CIB manager and the shell's file mode use this module.
 """
 
 from __future__ import annotations

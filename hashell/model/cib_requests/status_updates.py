@@ -2,7 +2,7 @@
 
 Copying and comparing the whole CIB for every monitor result would dominate the load of a busy cluster. Here only the
 elements that an operation can change are copied, then compared afterwards, or restored if the request fails. The result
-equals that of `apply.perform`, except that the patchset has no digest, which would cost as much as a full copy.
+equals that of `processing.perform`, except that the patchset has no digest, which would cost as much as a full copy.
 """
 
 from __future__ import annotations

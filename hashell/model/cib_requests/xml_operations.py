@@ -2,7 +2,7 @@
 
 Element and attribute order matter, because every node repeats the operation on its own copy and the copies are compared
 by digest (docs/protocols/daemons.md 2.5). The functions return an `Rc` code, and change the tree only if it is 0.
-Version counters and checks are handled in `apply`.
+Version counters and checks are handled in `processing`.
 """
 
 from __future__ import annotations

@@ -287,13 +287,12 @@ class ConstraintEditor(Editor):
     # -- output -----------------------------------------------------------------------------------------------------
 
     def _post_statement(self) -> None:
-        """Send the edited constraint's crm statement and validation errors to the editor screen."""
-        faults = tuple(self.sentence.faults().values())
+        """Send the edited constraint's crm statement to the editor screen, or None if it is invalid."""
         try:
-            statement = None if faults else self.sentence.statement()
-        except HashellError as error:
-            statement, faults = None, (str(error),)
-        self.post_message(self.Changed(statement, faults))
+            statement = None if self.sentence.faults() else self.sentence.statement()
+        except HashellError:
+            statement = None
+        self.post_message(self.Changed(statement))
 
     def _show_error(self, fault: str) -> None:
         self.query_one("#rule-fault", Static).update(fault)

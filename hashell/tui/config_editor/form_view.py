@@ -267,7 +267,7 @@ class FormView(Editor):
     def _validate(self, *, say: bool = True) -> None:
         """Validate the form's fields and mark the invalid ones.
 
-        Unless `say` is false, also post a `Changed` message with the resulting crm statement or the errors.
+        Unless `say` is false, also post a `Changed` message with the resulting crm statement.
         """
         values = self._judged = self.values
         self.faults = find_field_errors(self.form, values)
@@ -277,16 +277,14 @@ class FormView(Editor):
             row.tell("" if self._is_partial_value(row.field) else self.faults.get(row.field.key, ""), wide)
         if not say:
             return
-        names = {field.key: label(field) for field in self.form.fields}
-        statement, said = None, tuple(f"{names[key]} {fault}" for key, fault in self.faults.items())
+        statement = None
         self._refused = ""
         if not self.faults:
             try:
                 statement = self.form.statement(values)
             except HashellError as error:
-                said = tuple(one.text() for one in error.diagnostics)
-                self._refused = said[0]
-        self.post_message(self.Changed(statement, said))
+                self._refused = error.diagnostics[0].text()
+        self.post_message(self.Changed(statement))
 
     def _is_partial_value(self, field: Field) -> bool:
         """Return whether the focused field holds a partial value that may still become valid."""

@@ -21,9 +21,9 @@ class Editor(Vertical):
         `statement` is the resulting crm statement, or None while the input is incomplete.
         """
 
-        def __init__(self, statement: str | None, faults: tuple[str, ...] = ()) -> None:
+        def __init__(self, statement: str | None) -> None:
             super().__init__()
-            self.statement, self.faults = statement, faults
+            self.statement = statement
 
     class Done(Message):
         """Posted when the user finishes editing an object. It carries the resulting crm statement."""

@@ -110,7 +110,7 @@ async def test_value_is_validated_while_typing() -> None:
         assert app.field == "cidr_netmask" and app.row("cidr_netmask").has_class("wrong")
         changed, explained = app.last(Editor.Changed), app.last(Editor.Explained)
         assert isinstance(changed, Editor.Changed) and isinstance(explained, Editor.Explained)
-        assert changed.statement is None and "cannot be 'abc'" in changed.faults[0]
+        assert changed.statement is None
         assert "cannot be 'abc'" in explained.text
         await press(pilot, *["backspace"] * 3, *"24")
         changed = app.last(Editor.Changed)

@@ -16,7 +16,7 @@ from hashell.model.values.scores import score
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.metrics import Metrics, collect_metrics
+from hashell.status.metrics import list_fail_counts, list_instances, list_nodes
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -31,17 +31,16 @@ PREFIX = "ha_cluster_"
 
 def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
     """Yield the metrics for nodes, resources, attributes, constraints, problems and notices."""
-    found = collect_metrics(facts.ws)
-    yield _nodes(found)
-    yield _attributes(found)
-    yield _resources(found)
-    yield _plain("pacemaker_stonith_enabled", "Whether fencing is enabled", float(found.fencing_enabled))
+    yield _nodes(facts)
+    yield _attributes(facts)
+    yield _resources(facts)
+    yield _plain("pacemaker_stonith_enabled", "Whether fencing is enabled", float(facts.ws.fencing_enabled))
     yield _plain(
         "pacemaker_maintenance_mode_enabled",
         "Whether the cluster is in maintenance mode",
         float(facts.ws.in_maintenance),
     )
-    yield from _fail_counts(found)
+    yield from _fail_counts(facts)
     yield _constraints(facts.cib)
     changed = facts.cib.get("cib-last-written") or ""
     try:
@@ -92,31 +91,31 @@ def _plain(name: str, text: str, value: float) -> GaugeMetricFamily:
     return GaugeMetricFamily(PREFIX + name, text, value=value)
 
 
-def _nodes(found: Metrics) -> GaugeMetricFamily:
+def _nodes(facts: Facts) -> GaugeMetricFamily:
     family = GaugeMetricFamily(PREFIX + "pacemaker_nodes", "The state of each node", labels=["node", "type", "status"])
-    for node in found.nodes:
+    for node in list_nodes(facts.ws):
         for status, holds in node.flags.items():
             family.add_metric([node.name, node.kind, status], float(holds))
     return family
 
 
-def _attributes(found: Metrics) -> GaugeMetricFamily:
+def _attributes(facts: Facts) -> GaugeMetricFamily:
     family = GaugeMetricFamily(
         PREFIX + "pacemaker_node_attributes",
         "Node attributes; 1 for each that is set",
         labels=["node", "name", "value"],
     )
-    for node in found.nodes:
+    for node in list_nodes(facts.ws):
         for name, value in node.attributes.items():
             family.add_metric([node.name, name, value], 1.0)
     return family
 
 
-def _resources(found: Metrics) -> GaugeMetricFamily:
+def _resources(facts: Facts) -> GaugeMetricFamily:
     labels = ["node", "resource", "role", "managed", "status", "agent", "group", "clone"]
     family = GaugeMetricFamily(PREFIX + "pacemaker_resources", "The state of each resource instance", labels=labels)
     seen: set[tuple[str, ...]] = set()
-    for one in found.instances:
+    for one in list_instances(facts.ws):
         for node in one.nodes or ("",):
             for status, holds in one.flags.items():
                 managed = str(one.managed).lower()
@@ -127,7 +126,7 @@ def _resources(found: Metrics) -> GaugeMetricFamily:
     return family
 
 
-def _fail_counts(found: Metrics) -> Iterator[GaugeMetricFamily]:
+def _fail_counts(facts: Facts) -> Iterator[GaugeMetricFamily]:
     counts = GaugeMetricFamily(
         PREFIX + "pacemaker_fail_count", "Failures of a resource on a node", labels=["node", "resource"]
     )
@@ -136,7 +135,7 @@ def _fail_counts(found: Metrics) -> Iterator[GaugeMetricFamily]:
         "Fail count that bans a resource from a node",
         labels=["node", "resource"],
     )
-    for one in found.fail_counts:
+    for one in list_fail_counts(facts.ws):
         counts.add_metric([one.node, one.resource], math.inf if one.count >= 1_000_000 else float(one.count))
         limits.add_metric([one.node, one.resource], float(one.threshold))
     yield counts

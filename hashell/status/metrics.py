@@ -48,19 +48,7 @@ class FailCount:
     threshold: int
 
 
-@dataclass(frozen=True)
-class Metrics:
-    fencing_enabled: bool
-    nodes: tuple[NodeFlags, ...]
-    instances: tuple[InstanceFlags, ...]
-    fail_counts: tuple[FailCount, ...]
-
-
-def collect_metrics(ws: WorkingSet) -> Metrics:
-    return Metrics(ws.fencing_enabled, tuple(_nodes(ws)), tuple(_instances(ws)), tuple(_fail_counts(ws)))
-
-
-def _nodes(ws: WorkingSet) -> Iterator[NodeFlags]:
+def list_nodes(ws: WorkingSet) -> Iterator[NodeFlags]:
     for node in ws.nodes:
         flags = {
             "online": node.online,
@@ -77,7 +65,7 @@ def _nodes(ws: WorkingSet) -> Iterator[NodeFlags]:
         yield NodeFlags(node.name, kind, flags, shown_attributes(node))
 
 
-def _instances(ws: WorkingSet) -> Iterator[InstanceFlags]:
+def list_instances(ws: WorkingSet) -> Iterator[InstanceFlags]:
     for top in ws.resources:
         for rsc in top.leaves():
             if rsc.removed and not rsc.active_nodes:
@@ -115,7 +103,7 @@ def _find_parents(rsc: Resource) -> tuple[str, str]:
     return group, clone
 
 
-def _fail_counts(ws: WorkingSet) -> Iterator[FailCount]:
+def list_fail_counts(ws: WorkingSet) -> Iterator[FailCount]:
     for node in ws.nodes:
         for name, rsc, _ in node_histories(ws, node) if node.online else ():
             count, _last = failcount(ws, node, rsc, effective=False)

@@ -12,7 +12,7 @@ from hashell.model.text.xml_format import pretty
 from hashell.status.dashboard.board_builder import build_board, read_status
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
-from hashell.status.metrics import collect_metrics
+from hashell.status.metrics import list_instances
 from tests.stack.pengine.cibs import cib, clone, group, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.status.dashboard.cibs import dead, with_meta, without
@@ -128,7 +128,7 @@ def test_crm_mon_output_shows_a_lost_resource_as_started(hashell: Hashell, cib_f
 
 
 def test_metrics_do_not_count_a_lost_resource_as_active() -> None:
-    found = collect_metrics(read_status(dead(cluster(), "node2"), NOW)).instances
+    found = list_instances(read_status(dead(cluster(), "node2"), NOW))
     (db,) = [one for one in found if one.resource == "db"]
     assert (db.role, db.flags["active"]) == ("lost", False)
 

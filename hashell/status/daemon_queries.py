@@ -9,10 +9,16 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any
 
 from hashell.client.dc_waits import read_waits
-from hashell.client.faults import read_faults, read_replicas
+from hashell.client.sources import LiveSource, Source
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.faults import ATTRIBUTE, HANDLER_ATTRIBUTE, ActiveFault, parse_faults
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
+from hashell.model.replica_state import VERDICT_PREFIX, Replica, list_replicas
+from hashell.stack.wire.attrd.client import AttrdClient
+from hashell.stack.wire.attrd.replica_reports import read_reports
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.stack.wire.pacemaker.client import Denied
 from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.hung_controller import AGAIN_SECONDS, ANSWER_SECONDS
 from hashell.status.dc_waits import find_postponed_fencing
@@ -32,6 +38,7 @@ POLL_SECONDS = 3.0
 HOLD_SECONDS = 0.3
 # The longest time for which a slow daemon delays a watched status.
 REFRESH_SECONDS = 1.0
+_ATTRD_TIMEOUT = 2.0
 
 
 def _list_queries(cluster: Cluster) -> dict[str, Callable[[], Awaitable[Any]]]:
@@ -50,6 +57,42 @@ def _list_queries(cluster: Cluster) -> dict[str, Callable[[], Awaitable[Any]]]:
 async def _read_fencing(cluster: Cluster) -> list[FencingEvent]:
     async with asyncio.timeout(RING_QUERY_TIMEOUT):
         return await cluster.fencing_history()
+
+
+async def read_faults(source: Source) -> tuple[ActiveFault, ...]:
+    """Return the active faults of all members, or () if the attribute manager does not answer.
+
+    Nodes that run Pacemaker publish none, but relay those of the others.
+    """
+    if not isinstance(source, LiveSource):
+        return ()
+    client = AttrdClient(source.settings, "hashell")
+    try:
+        async with asyncio.timeout(_ATTRD_TIMEOUT):
+            answers = [await client.query(name) or {} for name in (HANDLER_ATTRIBUTE, ATTRIBUTE)]
+    except (Denied, IpcError, OSError):
+        return ()
+    finally:
+        await client.close()
+    values = [(node, answer[node] or "") for answer in answers for node in sorted(answer)]
+    return tuple(fault for node, value in values for fault in parse_faults(node, value))
+
+
+async def read_replicas(source: Source, cib: _Element) -> tuple[Replica, ...] | None:
+    """Return the instances that have a report, () if the attribute manager does not answer, or None if no node asks."""
+    names = {pair.get("name", "") for pair in cib.iterfind("status/node_state/transient_attributes/*/nvpair")}
+    resources = sorted(name.removeprefix(VERDICT_PREFIX) for name in names if name.startswith(VERDICT_PREFIX))
+    if not resources or not isinstance(source, LiveSource):
+        return None
+    client = AttrdClient(source.settings, "hashell")
+    try:
+        async with asyncio.timeout(_ATTRD_TIMEOUT):
+            reports = {name: await read_reports(client, name) for name in resources}
+    except (Denied, IpcError, OSError):
+        return ()
+    finally:
+        await client.close()
+    return tuple(replica for name in resources for replica in list_replicas(name, reports[name]))
 
 
 def _store(state: DaemonState, name: str, value: Any) -> DaemonState:

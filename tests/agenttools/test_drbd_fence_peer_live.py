@@ -17,11 +17,11 @@ from hashell.agenttools.drbd_fence_peer import PEER_BANNED, PEER_DOWN, Handler
 from hashell.agenttools.drbd_state import Replica
 from hashell.agenttools.errors import ToolError
 from hashell.cli import main
-from hashell.client.faults import read_faults
 from hashell.client.sources import find_source
 from hashell.lightclass import replace
 from hashell.model.faults import FaultId
 from hashell.ra.bundled_agents import TOOLS
+from hashell.status.daemon_queries import read_faults
 from tests.support.patience import wait_until
 
 CONSTRAINT = "drbd-fence-by-handler-r0-copies"

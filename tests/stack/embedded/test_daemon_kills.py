@@ -9,10 +9,10 @@ import signal
 import pytest
 from lxml import etree
 
-from hashell.client.faults import read_faults
 from hashell.client.sources import LiveSource
 from hashell.model.faults import ATTRIBUTE
 from hashell.overview.live.snapshot_reader import read_current_status
+from hashell.status.daemon_queries import read_faults
 from hashell.status.dashboard.problem_detection import problems_of
 from tests.stack.embedded.website import Stage, Watch, is_served, stage
 from tests.support.patience import until

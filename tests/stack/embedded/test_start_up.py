@@ -16,12 +16,12 @@ from pathlib import Path
 import pytest
 
 from hashell.client.factory import open_cluster
-from hashell.client.faults import read_faults
 from hashell.client.sources import LiveSource
 from hashell.model.diagnostics import HashellError
 from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.startup_checks import running_pid
 from hashell.stack.wire.ipc import frame as qbframe
+from hashell.status.daemon_queries import read_faults
 from tests.support.patience import DEADLINE, wait_until
 
 

@@ -205,7 +205,7 @@ def _load_crm_file(path: Path) -> _Element:
     """Return the CIB for a .crm file, with all nodes online and all resources started."""
     from hashell.client.crm_file import CrmFile
     from hashell.client.sources import FileSource
-    from hashell.prediction.hypothetical_cluster import as_if_started
+    from hashell.prediction.resulting_cib import as_if_started
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())
     _warn(f"note: assuming that {', '.join(names)} are online and all resources are started\n")

@@ -20,7 +20,7 @@ from hashell.health.results import Check, State
 from hashell.model.diagnostics import Severity
 from hashell.operations.caller import Caller
 from hashell.operations.commit import commit_edit, warn_of_unfit_hosts
-from hashell.prediction.hypothetical_cluster import as_if_started
+from hashell.prediction.resulting_cib import as_if_started
 from hashell.settings import NodeSettings
 
 NODES = ("node1", "node2", "node3")

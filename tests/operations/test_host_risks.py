@@ -14,7 +14,7 @@ from hashell.client.host import Host
 from hashell.client.sources import LiveSource
 from hashell.health import readiness
 from hashell.operations.risks import find_commit_risks
-from hashell.prediction.hypothetical_cluster import as_if_started
+from hashell.prediction.resulting_cib import as_if_started
 from hashell.settings import NodeSettings
 from tests.grammar.constraint_text.constraints import configured
 from tests.operations.samba import DEFAULTS

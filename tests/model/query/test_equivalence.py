@@ -18,8 +18,8 @@ from hashell.grammar.editable_cib import Cib
 from hashell.model.fencing_lease_policy.early_failover import find_early_failover_candidates
 from hashell.model.fencing_lease_policy.eligibility import coverage_of
 from hashell.model.fencing_lease_policy.ordering import ResourceOrdering
-from hashell.prediction.hypothetical_cluster import as_if_started
 from hashell.prediction.plan import plan_of
+from hashell.prediction.resulting_cib import as_if_started
 from hashell.shell.session import Session
 from hashell.status.failover_summary import takeovers
 from tests.model.query.equivalents import ADDED, generate_configuration, respell_booleans, use_references, use_templates

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from shlex import quote
 
-from hashell.client.host import Host, last_line, map_hosts
+from hashell.client.host import Host, last_line, local_or_first, map_hosts
 from hashell.client.secrets.inventory import OK, Inventory, find_holders
 from hashell.client.secrets.node_discovery import Nodes
 from hashell.deploy.corosync.authkey import check_no_rotation
-from hashell.deploy.corosync.conf_drift import detect_conf_drift
+from hashell.deploy.corosync.conf_updates import find_cluster_conf
+from hashell.deploy.corosync.conf_validation import list_differing_settings
 from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.tokens import SYNC, TokenCopy, read_copy
 from hashell.health.context import Context
@@ -20,6 +21,7 @@ from hashell.model.cib.secret_references import required_secrets
 from hashell.model.diagnostics import HashellError
 from hashell.model.hints import Advice, Remedy
 from hashell.settings import TOKEN_FILE
+from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.status.membership.peer_diagnosis import find_authkey
 
 _REMOTE_KEY = Path("/etc/pacemaker/authkey")
@@ -121,12 +123,26 @@ def compare_tokens(copies: Mapping[str, TokenCopy]) -> Iterator[Check]:
 def check_corosync_conf(context: Context) -> Iterator[Check]:
     """Compare the parts of corosync.conf on which all nodes must agree."""
     if hosts := list(_select_hosts(context, "member", "voter").values()):
-        map_hosts(hosts, Host.conf)  # `detect_conf_drift` skips a file that cannot be read
-        other = detect_conf_drift(hosts)
-        advice = Advice(other.remedy() if other else "", lead=": ")
-        found = [Check("corosync-conf", State.PROBLEM, other.text(), advice)] if other else []
+        map_hosts(hosts, Host.conf)  # `compare_corosync_conf` skips a file that cannot be read
+        found = list(compare_corosync_conf(hosts))
         names = [host.name for host in hosts]
         yield from _conclude(context, "corosync-conf", found, "the nodes have the same corosync.conf", names)
+
+
+def compare_corosync_conf(hosts: Sequence[Host]) -> Iterator[Check]:
+    """Yield a problem if a reachable host's corosync.conf differs from the local one. Raises HashellError.
+
+    Each node reads its own file at its next start, and may then be unable to join.
+    """
+    own = CorosyncText(local_or_first(hosts).conf())
+    texts = zip(hosts, map_hosts(hosts, find_cluster_conf))
+    if others := [host.name for host, text in texts if text is not None and list_differing_settings(own, text)]:
+        message = f"corosync.conf on {' '.join(others)} differs from the local one"
+        advice = (
+            "`corosync diff` shows how they differ; run `corosync push` on the node with the correct file, then "
+            "`corosync reload`"
+        )
+        yield Check("corosync-conf", State.PROBLEM, message, Advice(advice, lead=": "))
 
 
 def check_releases(context: Context) -> Iterator[Check]:

@@ -262,11 +262,6 @@ class Draft:
         return self._space.pending
 
     @property
-    def commands(self) -> tuple[str, ...]:
-        """The edits so far, as equivalent hashell commands."""
-        return tuple(one.command for one in self._done)
-
-    @property
     def done(self) -> tuple[LoggedCommand, ...]:
         """The timestamped hashell commands that are equivalent to the user's edits so far, grouped by commit."""
         return tuple(group_by_commit(self._done))

@@ -271,7 +271,7 @@ async def test_saved_file_is_loaded_into_the_draft(tmp_path: Path) -> None:
             await press(pilot, "ctrl+u", *str(tmp_path / name), "enter")
         await until(pilot, lambda: screen.desk.picture.changed == 1)
         assert screen.outline.go_to("new") and screen.outline.go_to("db"), "what was there stays"
-        assert "load update" in await screen.desk.do(lambda draft: draft.commands[-1])
+        assert "load update" in await screen.desk.do(lambda draft: draft.done[-1].command)
         await press(pilot, "ctrl+z")
         await until(pilot, lambda: not screen.desk.picture.changed)
 

@@ -56,7 +56,7 @@ def test_undone_change_can_be_redone_until_the_next_edit(path: Path) -> None:
     draft.put(NEW)
     draft.delete("db")
     assert draft.undo() and "db" not in draft.marks() and draft.marks()["new"] == "+"
-    assert draft.commands == ("configure primitive new ocf:pacemaker:Dummy op monitor interval=10s",)
+    assert [one.command for one in draft.done] == [f"cib new draft force &&\nhashell -c draft configure {NEW}"]
     assert draft.redo() and draft.marks()["db"] == "-" and not draft.redo()
     assert draft.undo() and draft.undo() and not draft.undo() and not draft.pending
     draft.put(NEW)
@@ -78,7 +78,7 @@ def test_running_resource_cannot_be_renamed_and_is_deleted_only_by_force(path: P
         draft.put("primitive data ocf:pacemaker:Dummy", "db")
     with pytest.raises(HashellError, match="db would be stopped"):
         draft.delete("db")
-    assert not draft.pending and draft.commands == ()
+    assert not draft.pending and draft.done == ()
     draft.delete("db", force=True)
     assert draft.marks()["db"] == "-"
 
@@ -227,7 +227,7 @@ def test_saved_drafts_of_two_monitors_are_resumed_together(path: Path, monkeypat
     resumed = again.resume()
     assert resumed is not None and not resumed.lost and again.marks() == {"db": "~", "one": "+", "other": "+"}
     assert [who.rpartition(" ")[2] for who in resumed.whose] == ["192.0.2.1", "192.0.2.0"]
-    assert again.commands[0].count("primitive") == 4
+    assert again.done[0].command.count("primitive") == 4
 
 
 def test_discard_drops_all_changes_and_can_be_undone(path: Path) -> None:
@@ -251,7 +251,7 @@ def test_saved_draft_is_resumed_once_in_the_next_session(path: Path) -> None:
     resumed = again.resume()
     assert resumed is not None and resumed.lost == ("db",), "what others have changed since is theirs"
     assert again.marks() == {"new": "+"} and again.config.find("other") is not None
-    assert "\nhashell configure primitive new" in again.commands[0]
+    assert "\nhashell -c draft configure primitive new" in again.done[0].command
     assert draft_of(path).resume() is None, "it waits no more"
     assert again.undo() and not again.pending
 
@@ -296,7 +296,7 @@ def test_secrets_are_redacted_in_the_log_and_the_diff(path: Path) -> None:
         "</instance_attributes></primitive>"
     )
     draft.put("order with-secret secret:start new:start\nprimitive secret ocf:pacemaker:Dummy op monitor interval=10s")
-    told = "\n".join([*draft.commands, *draft.difference(), draft.config.show()])
+    told = "\n".join([*(one.command for one in draft.done), *draft.difference(), draft.config.show()])
     assert "secret:start" in told, "a name is none"
     assert "192.0.2.9" in told and "snmp_priv_passwd=******" in told
     assert not any(secret in told for secret in ("a b", "b c", "x y", "abc"))

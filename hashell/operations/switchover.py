@@ -71,7 +71,14 @@ def _locate(cib: _Element, name: str) -> dict[str, bool]:
 
 def _predict(cib: _Element, name: str, primary: str) -> tuple[list[str], bool]:
     """Return the nodes of which one is meant to take over from a primary, and whether that stays nevertheless."""
-    config, places = Cib(deepcopy(cib)), _locate(cib_after_transition(cib), name)
+    config, result = Cib(deepcopy(cib)), cib_after_transition(cib)
+    places = _locate(result, name)
+    if (
+        places
+        and Cib.top_of(config.resource(name)).tag == "bundle"
+        and _locate(cib, primary) != _locate(result, primary)
+    ):
+        places.pop(primary, None)  # its container moves, and may leave the data behind
     if stays := places.get(primary, False):  # The list may be all that keeps it there.
         for lists in config.root.iterfind(SET_PATH.removeprefix("/cib/")):
             del lists[:]

@@ -179,6 +179,12 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
     leader = wait_for("one promoted again", lambda: ask(first, "ping") and cluster.promoted(), 300)
     wait_for("it can be written", lambda: ask(leader, "set", "size", "small") == "OK")
     assert ask(leader, "get", "colour") == "red"
+
+    wait_for("two current servers", lambda: list_states() == ["current", "current"])
+    host = cluster.replicas()[leader][1]
+    alive.run("hashell", "-y", "-w", "node", "standby", host.name, timeout=300, check=True)
+    wait_for("two current servers", lambda: list_states() == ["current", "current"], 120)
+    assert ask(cluster.wait_promoted(), "get", "size") == "small"
     assert cluster.fenced() == []
 
 

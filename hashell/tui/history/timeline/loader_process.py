@@ -123,7 +123,8 @@ def _sections(past: TimelineLoader, moment: TimelineEntry, fencing: FencingEvent
     if moment.kind is Kind.CHANGE:
         yield "Configuration changes", _configuration_diff(inputs, followed)
     elif fencing is not None:
-        yield "Why", [headline(fencing), *describe_fencing(fencing, records)]
+        sentences, _ = describe_fencing(fencing, records)
+        yield "Why", [headline(fencing), *sentences]
     elif moment.event == EventId.NODE_LOST:
         yield "Failover", _loss(past, moment)
     if followed is not None:

@@ -61,6 +61,7 @@ async def serve_console(options: argparse.Namespace, source: Source) -> None:
         allows_changes,
         is_behind_proxy=(options.public_url or "").startswith("https:"),
         allows_edits=options.allow_shell,
+        access_remedy="restart `monitor --web` with --actions",
     )
     async with listen(create_app(services, with_checks=False), options.host, options.port, tls) as url:
         lines = [

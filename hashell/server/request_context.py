@@ -51,6 +51,7 @@ class Services:
     is_behind_proxy: bool = False
     demo: DemoSite | None = None
     allows_edits: bool = True  #: if false, the only changes are actions, which cannot make a node run a new program
+    access_remedy: str = "use a token that was created with --{}"  #: for a token that lacks this level of access
     is_stopping: bool = False
     authors: Authors = field(default_factory=Authors)
     # Separate from the default executor, so that slow requests cannot make the role monitor wait for a thread.
@@ -99,10 +100,8 @@ def require_access(request: web.Request, access: str) -> None:
         log.warning(
             "refused %s %a for token %s, which has %s access", request.method, request.path, token.name, token.access
         )
-        message, remedy = (
-            f"the token {token.name} has no {access} access",
-            f"use a token that was created with --{access}",
-        )
+        message = f"the token {token.name} has no {access} access"
+        remedy = request.app[SERVICES].access_remedy.format(access)
         raise HttpError(403, "forbidden" if access == FENCE else "read-only", message, remedy)
     if access in (WRITE, FENCE) and not request.app[SERVICES].allows_changes:
         raise HttpError(403, "read-only", "this server does not accept changes", "start it with --allow-changes")

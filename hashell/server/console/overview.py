@@ -24,7 +24,14 @@ from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
 from hashell.status.dashboard.snapshot import Snapshot, TicketView
 
-_NODE_TONES = {"online": "ok", "pending": "busy", "offline": "bad", "UNCLEAN": "bad", "unknown": "unknown"}
+_NODE_TONES = {
+    "online": "ok",
+    "pending": "busy",
+    "offline": "bad",
+    "UNCLEAN": "bad",
+    "unknown": "unknown",
+    "drawn": "off",
+}
 _REPLICATED = ("clone", "promotable", "bundle")
 
 
@@ -40,6 +47,8 @@ def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: b
     notices = add_start_times(notices_of(board), events)
     if board.partial or (restricted and not problems):
         verdict, tone = "Health unknown" if board.partial else "No problems that your ACLs show", "unknown"
+    elif board.config_only and not problems:
+        verdict, tone = "Offline configuration, no cluster", "unknown"
     else:
         verdict = format_problem_count(len(problems), len(notices)).capitalize()
         tone = next(map(_rate_problem, [*problems, *notices]), "ok")
@@ -50,7 +59,7 @@ def build_overview(snapshot: Snapshot, events: Sequence[Event], *, restricted: b
         "verdict": verdict,
         "tone": tone,
         "problem_count": len(problems),
-        "facts": {} if board.partial else _collect_facts(board),
+        "facts": {} if board.partial or board.config_only else _collect_facts(board),
         "problems": [_describe_problem(problem, menus) for problem in list_findings(problems, notices)],
         "nodes": [_describe_node(node, board, menus) for node in board.nodes],
         "resources": _put_problems_first(_describe_resources(board, menus)),
@@ -113,7 +122,7 @@ def _describe_node(node: NodeView, board: Board, menus: Menus) -> dict[str, Any]
     return {
         "id": node.name,
         "target": node.name,
-        "state": node.state.capitalize(),
+        "state": "Configured" if node.state == "drawn" else node.state.capitalize(),
         "tone": "warn" if node.healthy and node.health_issues else _NODE_TONES.get(node.state, "warn"),
         "flags": [flag for flag, is_set in flags.items() if is_set and flag != node.state],
         "running": node.running,

@@ -2,8 +2,11 @@
 
 import pytest
 
+from hashell.lightclass import replace
 from hashell.model.cib.hidden_parts import Hidden, mark_hidden_parts
+from hashell.overview.assembly import assemble_status
 from hashell.server.console.overview import build_overview
+from hashell.status.dashboard.daemon_state import DaemonState
 from hashell.status.dashboard.snapshot import snapshot_of
 from tests.server.console.overviews import describe, find
 from tests.status.clusters import cluster
@@ -60,3 +63,13 @@ def test_a_hidden_status_is_not_reported_as_an_outage():
     mark_hidden_parts(cib, Hidden.STATE)
     overview = build_overview(snapshot_of(cib), (), restricted=True)
     assert {entry["tone"] for entry in [overview, *overview["nodes"], *overview["resources"]]} == {"unknown"}
+
+
+def test_a_file_without_status_is_not_called_healthy():
+    cib = cluster()
+    del cib.find("status")[:]
+    snapshot = snapshot_of(cib)
+    board = assemble_status(snapshot.board, cib, DaemonState(), 0.0, "file")
+    overview = build_overview(replace(snapshot, board=board), [])
+    assert (overview["tone"], overview["facts"]) == ("unknown", {})
+    assert {node["tone"] for node in overview["nodes"]} == {"off"}

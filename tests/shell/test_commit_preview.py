@@ -169,7 +169,12 @@ def test_preview_notes_a_fencing_that_the_dc_is_holding(
     notes: list[str] = []
     connection = SimpleNamespace(source=None)
     session = SimpleNamespace(
-        is_file=False, run=asyncio.run, cluster=lambda: connection, out=printed.append, note=notes.append, tell=print
+        is_file=False,
+        run=asyncio.run,
+        cluster=lambda: connection,
+        print_lines=printed.extend,
+        note=notes.append,
+        tell=print,
     )
     show_disruption(session, parse(lost), parse(lost))
     assert printed and ["n1" in note for note in notes] == [True] * is_noted

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.query.agent import read_agent
 from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, read_former_list, split_nodes
+from hashell.model.replica_state import CURRENT_PREFIX
 from hashell.model.values.scalars import boolean
 from hashell.model.workloads import holds, profile_of
 from hashell.stack.pengine.enums import Role, Variant
@@ -134,6 +135,27 @@ def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
     if node.name in listed:
         return is_withheld(ws, clone, node)
     return not (find_primary(ws, clone) is instance and find_healthy_node(instance) is node)
+
+
+def list_unproved_replicas(clone: Resource) -> list[Resource]:
+    """Return the instances of a bundle that must leave the promotion to one whose server is known to be current.
+
+    A bundle has no list, because its data belongs to the hosts. An instance whose container has moved starts with
+    another host's directory, possibly empty, and as a primary it would erase the other replicas.
+    """
+
+    def is_proved(instance: Resource) -> bool:
+        node = find_healthy_node(instance)
+        container = node.guest_launcher() if node is not None else None
+        if node is None or container is None or container.failed or container.next_node not in container.active_nodes:
+            return False
+        return role_of(instance, True) == Role.PROMOTED or CURRENT_PREFIX + instance.xml_id() in node.attrs
+
+    if clone.parent is None or clone.clone.promoted_max != 1 or not any(each.query for each in list_profiles(clone)):
+        return []
+    standbys = (each for each in clone.children if role_of(each, True) != Role.PROMOTED)
+    has_successor = any(is_proved(each) and each.promotion_priority >= 0 for each in standbys)
+    return [each for each in clone.children if each.managed and not is_proved(each)] if has_successor else []
 
 
 def list_data_holders(ws: WorkingSet, clone: Resource) -> list[Node]:

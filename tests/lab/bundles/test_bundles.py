@@ -184,8 +184,18 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
     host = cluster.replicas()[leader][1]
     alive.run("hashell", "-y", "-w", "node", "standby", host.name, timeout=300, check=True)
     wait_for("two current servers", lambda: list_states() == ["current", "current"], 120)
-    assert ask(cluster.wait_promoted(), "get", "size") == "small"
+    assert ask(leader := cluster.wait_promoted(), "get", "size") == "small"
     assert cluster.fenced() == []
+
+    # The lost primary's container starts on the spare host, whose directory is outdated.
+    alive.run("hashell", "-w", "node", "online", host.name, timeout=300, check=True)
+    assert ask(leader, "set", "shape", "round") == "OK"
+    wait_for("a copy", lambda: all(ask(replica, "get", "shape") == "round" for replica in "01"))
+    cluster.replicas()[leader][1].kill()
+    alive = cluster.alive()
+    wait_for("the other replica's promotion", lambda: cluster.promoted() not in ("", leader), 300)
+    wait_for("two current servers", lambda: list_states() == ["current", "current"], 120)
+    assert [ask(replica, "get", "shape") for replica in "01"] == ["round", "round"]
 
 
 def test_logs_contain_no_internal_error(cluster: BundleLab) -> None:

@@ -11,7 +11,16 @@ from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
 from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held
-from hashell.stack.pengine import Role, current_node, find_list, has_holds, is_outdated, parse_role, promotion_score
+from hashell.stack.pengine import (
+    Role,
+    current_node,
+    find_list,
+    has_holds,
+    is_outdated,
+    list_unproved_replicas,
+    parse_role,
+    promotion_score,
+)
 from hashell.stack.pengine.decision_log import Kind
 from hashell.why.action_dependencies import (
     blocked_start_causes,
@@ -167,6 +176,9 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
     scores = _scores(case, rsc, instance, node)
     if is_outdated(case.ws, instance, node) and not any((cause.value or 0) < 0 for cause in scores):
         return [_outdated_cause(case, rsc, node)]
+    if instance in list_unproved_replicas(clone):
+        text = f"the replica on {node.name} is not known to be current since its start, while another one is"
+        return [Cause(kind="outdated-data", node=node.name, text=text)]
     if (score := instance.promotion_priority) < 0:
         negative = [cause for cause in scores if (cause.value or 0) < 0]
         if negative and _is_disowned_by_paf(case, clone, node):

@@ -39,6 +39,7 @@ logfile ""
 dir /var/lib/redis
 appendonly yes
 appendfsync always
+replicaof no-such-master 6379
 """
 
 

@@ -7,8 +7,10 @@ from lxml import etree
 
 from hashell.model.replica_state import CURRENT_PREFIX
 from hashell.model.text.xml_format import parse
+from hashell.operations.switchover import _is_promoted_elsewhere
 from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.status.dashboard.board_builder import build_board
+from hashell.why import explain
 from tests.stack.pengine.cibs import cib, options, state
 
 BUNDLE = (
@@ -56,3 +58,17 @@ def test_primary_hands_over_only_when_its_container_moves():
         root.find("configuration/constraints"), "rsc_location", id="l", rsc="b", node="n1", score="-INFINITY"
     )
     assert list_next_primaries(root) == ["b-1"]
+
+
+def test_switchover_check_sees_a_primary_that_only_changes_its_host():
+    root = cib_after_transition(start("b-0"))
+    assert not _is_promoted_elsewhere(root, "db", "b-0")
+    etree.SubElement(
+        root.find("configuration/constraints"), "rsc_location", id="l", rsc="b", node="n1", score="-INFINITY"
+    )
+    assert _is_promoted_elsewhere(root, "db", "b-0")
+
+
+def test_why_names_the_replica_that_is_not_known_to_be_current():
+    causes = [cause for answer in explain(start("b-1"), "db")[0].answers for cause in answer.causes]
+    assert [cause.node for cause in causes if cause.kind == "outdated-data"] == ["b-0"]

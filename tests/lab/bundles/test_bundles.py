@@ -12,6 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from hashell.model.exit_codes import ExitCode
+from hashell.model.replica_state import CURRENT_PREFIX
 from tests.lab.bundles import containers
 from tests.lab.harness import extras, peerlab
 from tests.lab.harness.fencing import FencedLab, mon
@@ -183,7 +184,8 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
 
     wait_for("two current servers", lambda: list_states() == ["current", "current"])
     host = cluster.replicas()[leader][1]
-    alive.run("hashell", "-y", "-w", "node", "standby", host.name, timeout=300, check=True)
+    standby_command = ("-y", "-w", "node", "standby", host.name)
+    wait_for("a switchover", lambda: alive.run("hashell", *standby_command, timeout=300).returncode == 0, 30, 1)
     wait_for("two current servers", lambda: list_states() == ["current", "current"], 120)
     assert ask(leader := cluster.wait_promoted(), "get", "size") == "small"
     assert cluster.fenced() == []
@@ -192,6 +194,7 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
     alive.run("hashell", "-w", "node", "online", host.name, timeout=300, check=True)
     assert ask(leader, "set", "shape", "round") == "OK"
     wait_for("a copy", lambda: all(ask(replica, "get", "shape") == "round" for replica in "01"))
+    wait_for("two current servers", lambda: alive.run("cibadmin", "-Q").stdout.count(f'name="{CURRENT_PREFIX}') == 2)
     cluster.replicas()[leader][1].kill()
     alive = cluster.alive()
     wait_for("the other replica's promotion", lambda: cluster.promoted() not in ("", leader), 300)

@@ -51,7 +51,8 @@ class Membership(NamedTuple):
         cluster_nodes, active, inactive_ids, connected = set(), set(), set(), set()
         for state in cib.iterfind("status/node_state"):
             name = state.get("uname", "").lower()
-            if is_true(state.get("remote_node")):
+            # A simulated remote node has no flag, but its id is its name, and it has no controller.
+            if is_true(state.get("remote_node")) or (state.get("id", "").lower() == name and not state.get("crmd")):
                 if is_member(state):
                     connected.add(name)
                 continue

@@ -74,6 +74,7 @@ def session(told: Told) -> Session:
             tell=told,
             note=told.append,
             out=lambda _: None,
+            print_lines=lambda _: None,
             environ=dict,
             end_line=lambda: None,
             options=SimpleNamespace(node=""),

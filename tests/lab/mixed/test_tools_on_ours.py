@@ -43,7 +43,10 @@ def test_crm_mon_shows_nodes_and_resources(cluster: list[Host]) -> None:
 
 
 def test_cibadmin_query_is_the_same_on_both_nodes(cluster: list[Host]) -> None:
-    texts = [host.run("cibadmin", "-Q", check=True).stdout for host in cluster]
+    # Each node records the time of a change by its own clock.
+    texts = [
+        re.sub(r' cib-last-written="[^"]*"', "", host.run("cibadmin", "-Q", check=True).stdout) for host in cluster
+    ]
     assert texts[0] == texts[1]
     assert '<primitive id="d1"' in texts[0]
 

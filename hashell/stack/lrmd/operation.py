@@ -47,6 +47,7 @@ class QueuedOperation(Operation):
     due_at: float = 0.0  #: when a recurring operation's interval ends
     delay_done: bool = False
     cancelled: bool = False
+    has_new_client: bool = False  #: another client has requested this recurring operation since its last result
     reported: tuple[int, int] | None = None  #: rc and status of the last notification
     trigger: str = ""  #: the event that has brought the current or next run of a recurring monitor forward
 
@@ -65,6 +66,9 @@ class QueuedOperation(Operation):
         changed, before = 0, self.result
         if self.recurring:
             same = self.cancelled or (result.rc, result.status) == (before.rc, before.status)
+            if self.has_new_client and not self.cancelled and is_running(result):
+                same = False  # The scheduler orders results from different connection hosts by this time.
+            self.has_new_client = False
             # The scheduler uses the newest change, so this must increase even if the clock was set back.
             changed = before.change_time if same else max(int(wall), before.change_time + 1)
         if self.trigger and result.status == ExecStatus.DONE and not (result.reason or is_running(result)):

@@ -87,6 +87,7 @@ class Queues:
         The operation takes the request's call id, client and parameters. If it is waiting for its next interval, that
         wait is cut short.
         """
+        op.has_new_client |= op.client != new.client
         op.call_id, op.client, op.options, op.reported = new.call_id, new.client, new.options, None
         op.transition_key, op.parameters, op.timeout_ms = new.transition_key, new.parameters, new.timeout_ms
         return self._run_now(resource, op, now) if op.phase == Phase.WAITING else []

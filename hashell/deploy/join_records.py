@@ -22,7 +22,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.quorum.start_alone import list_replicated
-from hashell.model.replica_list import PREFIX, SET_ID, SET_PATH, format_nodes, read_lists, split_nodes
+from hashell.model.replica_list import PREFIX, SET_ID, SET_PATH, add_hosted_nodes, format_nodes, read_lists, split_nodes
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.membership.state_files import RingStorage
 
@@ -69,8 +69,11 @@ def plan_unlisting(contact: Host, cib: etree._Element, node: str) -> list[Step]:
     """Return the step that removes a joining node from the lists of current replicas, if they name its former host."""
 
     def shorten_lists(current: etree._Element) -> dict[str, str]:
-        lists = read_lists(current).items()
-        return {resource: _remove_nodes(value, [node]) for resource, value in lists if node in split_nodes(value)}
+        changed = {}
+        for resource, value in read_lists(current).items():
+            if dropped := add_hosted_nodes(current, resource, [node]).intersection(split_nodes(value)):
+                changed[resource] = _remove_nodes(value, dropped)
+        return changed
 
     def write_lists(progress: ProgressCallback) -> None:
         # A failover since the planning may have removed other nodes, which must not return.
@@ -102,10 +105,11 @@ def unlist_blank_nodes(cib: etree._Element, conf: CorosyncText, blank: Collectio
     lost = [nodes.get(conf.nodes()[number].get("nodeid"), names[number]) for number in blank]
     changed = {}
     for pair in cib.iterfind(f"{SET_PATH.removeprefix('/cib/')}/nvpair"):
-        value = pair.get("value", "")
-        dropped = [node for node in split_nodes(value) if may_be_outdated or node in lost]
+        resource, value = pair.get("name", "").removeprefix(PREFIX), pair.get("value", "")
+        emptied = add_hosted_nodes(cib, resource, lost)
+        dropped = [node for node in split_nodes(value) if may_be_outdated or node in emptied]
         if dropped and pair.get("name", "").startswith(PREFIX):
-            changed[pair.get("name", "").removeprefix(PREFIX)] = shortened = _remove_nodes(value, dropped)
+            changed[resource] = shortened = _remove_nodes(value, dropped)
             pair.set("value", shortened)
     return changed
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 DRBD_BAN_PREFIX = "drbd-fence-by-"
 _SCORE_PREFIX = "master-"
-_DC_PREFIXES = (replica_list.PREFIX, replica_list.PRIMARY_PREFIX)
+_DC_PREFIXES = (replica_list.PREFIX, replica_list.PRIMARY_PREFIX, replica_list.HOSTS_PREFIX)
 #: Names that are records whatever else the CIB contains: those of pgsql, and of MariaDB, MySQL and Redis.
 _NAMED_AFTER_RESOURCE = re.compile(r"(.+)(?:-data-status|_REPL_INFO)")
 #: SAP HANA's agents name their records after the system id, and DB2's after the instance.

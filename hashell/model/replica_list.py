@@ -1,17 +1,19 @@
 """The CIB's lists of current replicas: for each clone with one primary, the nodes that may be promoted. No I/O.
 
 A list is a cluster property that is named after the clone's primitive, so it outlasts a renaming of the clone. A second
-property names the primary until it has stopped in an orderly way. See docs/internals/replicas.md.
+property names the primary until it has stopped in an orderly way. A bundle's list names its bundle nodes, and a third
+property the host of each. See docs/internals/replicas.md.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.model.cib.node_kinds import list_bundle_nodes
 from hashell.model.query import CibQuery
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.text.xml_format import xpath_literal
@@ -24,6 +26,7 @@ TRACK_REPLICAS = "track-replicas"
 SET_ID = "hashell-replicas"
 PREFIX = "current-replicas-"
 PRIMARY_PREFIX = "current-primary-"
+HOSTS_PREFIX = "current-hosts-"
 SET_PATH = f"/cib/configuration/crm_config/cluster_property_set[@id='{SET_ID}']"
 #: The element in the status section that shows that a DC with quorum has maintained the lists without a gap.
 UPKEEP_TAG = "replica_upkeep"
@@ -41,6 +44,20 @@ def read_lists(cib: etree._Element) -> dict[str, str]:
 def read_primaries(cib: etree._Element) -> dict[str, str]:
     """Return the node of each primary that has not stopped in an orderly way, by the id of its primitive."""
     return _read_pairs(cib, PRIMARY_PREFIX)
+
+
+def read_hosts(cib: etree._Element, resource: str) -> dict[str, str]:
+    """Return by bundle node the host whose directories have the data of that replica."""
+    return dict(word.partition("=")[::2] for word in _read_pairs(cib, HOSTS_PREFIX).get(resource, "").split())
+
+
+def format_hosts(hosts: Mapping[str, str]) -> str:
+    return " ".join(f"{node}={host}" for node, host in sorted(hosts.items()))
+
+
+def add_hosted_nodes(cib: etree._Element, resource: str, hosts: Collection[str]) -> set[str]:
+    """Return some hosts together with the bundle nodes that keep a primitive's data on them."""
+    return {*hosts, *(node for node, host in read_hosts(cib, resource).items() if host in hosts)}
 
 
 def read_former_list(cib: etree._Element, resource: str) -> str:
@@ -66,7 +83,7 @@ def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[st
     """
     lists, query = read_lists(cib), CibQuery(cib)
     clone = _find_clone(cib, resource) if lists else None
-    if clone is None or not query.is_promotable(clone) or not _has_one_primary(query, clone):
+    if clone is None or not has_one_primary(query, clone):
         return None
     primitives = {each.get("id", ""): each for each in clone.iter("primitive")}
     if any(boolean(v) is False for each in primitives.values() for v in query.meta(each).possible(TRACK_REPLICAS)):
@@ -74,8 +91,14 @@ def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[st
     return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)
 
 
-def _has_one_primary(query: CibQuery, clone: etree._Element) -> bool:
-    """Return whether a promotable clone has one primary among several interchangeable instances."""
+def has_one_primary(query: CibQuery, clone: etree._Element) -> bool:
+    """Return whether a clone or bundle has one primary among several interchangeable instances."""
+    if clone.tag == "bundle":
+        settings = next(clone.iterchildren("docker", "podman", "rkt"), clone)
+        primaries = integer(settings.get("promoted-max") or settings.get("masters"))
+        return primaries == 1 and integer(settings.get("replicas")) > 1 >= integer(settings.get("replicas-per-host"))
+    if not query.is_promotable(clone):
+        return False
     meta = query.meta(clone)
     is_unique = meta.flag("globally-unique", default=integer(meta.get("clone-node-max")) > 1)
     primaries = integer(meta.get("promoted-max") or meta.get("master-max"), 1)
@@ -88,13 +111,15 @@ def has_outdated_replica(cib: etree._Element, resource: str) -> bool:
     if found is None or clone is None:
         return False
     _, listed = found
+    if clone.tag == "bundle":
+        return any(node.name not in listed for node in list_bundle_nodes(clone))
     nodes = [node.get("uname") for node in cib.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
     most = integer(CibQuery(cib).meta(clone).get("clone-max"), len(listed) + 1)
     return len(listed) < most and any(node not in listed for node in nodes)
 
 
 def _find_clone(cib: etree._Element, resource: str) -> etree._Element | None:
-    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master"))
+    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master", "bundle"))
     return next((top for top in tops if any(each.get("id") == resource for each in top.iter())), None)
 
 
@@ -149,6 +174,8 @@ class ListPlan(NamedTuple):
     wanted_former: str = ""  #: that list from the start of the transition
     has_upkeep: bool = False  #: the scheduler's input has the element `UPKEEP_TAG`
     asking: tuple[str, ...] = ()  #: the nodes whose executor asks its server
+    stored_hosts: str = ""  #: the hosts of a bundle's replicas, in the scheduler's input
+    wanted_hosts: str = ""  #: those from the start of the transition
     may_change: bool = True  #: false without quorum
 
     def add_to(self, graph: etree._Element) -> None:

@@ -20,8 +20,6 @@ REQUEST_ATTRIBUTE = "#ask-replicas"
 #: An attribute per primitive in the CIB, with a primary's verdict on its standbys. Every node that asks has one.
 VERDICT_PREFIX = "#standbys-"
 NO_VERDICT = "none"
-#: An attribute per primitive in the CIB, on a guest node whose server a primary last found current, or that was one.
-CURRENT_PREFIX = "#current-"
 #: Begins the verdict and exit reason after a demotion, which condemns all asking nodes but those that follow.
 FINAL_PREFIX = "The last writes are on "
 

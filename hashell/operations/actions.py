@@ -196,7 +196,8 @@ def _require_current_target(cib: Cib, action: Action, primaries: list[str], plac
     from hashell.model.replica_list import find_current_nodes
 
     name, node = action.subject, action.argument
-    if (found := find_current_nodes(cib.root, name)) is None:
+    found = find_current_nodes(cib.root, name)
+    if found is None or Cib.top_of(cib.resource(name)).tag == "bundle":  # whose moves name hosts, not replicas
         return
     if not node:
         targets = [each for each in places if each not in primaries] if primaries else []

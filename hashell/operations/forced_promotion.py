@@ -8,6 +8,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
+from hashell.model.replica_list import has_one_primary
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
@@ -19,9 +20,9 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
 
     These are the list of current replicas, `pgsql`'s data status, PAF's score, and the bans of DRBD's handler.
     """
-    clone = Cib.top_of(cib.resource(resource), ("clone", "master"))
+    clone = Cib.top_of(cib.resource(resource))
     name = clone.get("id", "")
-    if not cib.query.is_promotable(clone):
+    if not (cib.query.is_promotable(clone) or has_one_primary(cib.query, clone)):
         raise failed(f"{resource} is not a promotable clone", "see `status`", reason="not-promotable")
     if cib.remote_node(node) is None:
         node = cib.node(node).get("uname", "")

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 from hashell.client.connection import Connection
 from hashell.client.sources import FileSource, LiveSource, Source
 from hashell.grammar.editable_cib import Cib
-from hashell.model.cib.node_kinds import list_bundle_nodes
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.model.replica_list import SET_PATH, TRACK_REPLICAS, find_current_nodes
@@ -50,14 +49,6 @@ def find_unready_successors(before: _Element, after: _Element, source: Source | 
         primaries = [node for node, is_promoted in _locate(before, name).items() if is_promoted] if asking else []
         if len(primaries) != 1 or primaries[0] not in asking:
             continue
-        profile = profile_of(query.agent(primitive))
-        trusts_restarts = len(asking) > 1 and not (profile.elects_primary or profile.records_status)
-        if trusts_restarts and _is_promoted_elsewhere(after, name, primaries[0]):
-            if not _is_promoted_elsewhere(before, name, primaries[0]):
-                message = f"{name} would be promoted again in {primaries[0]} on another host, possibly without its data"
-                remedy = "first make a standby current, and allow its promotion"
-                yield Risk(Harm.DATA_LOSS, message, remedy, hazard=Hazard.OUTDATED_REPLICA)
-            continue
         successors, stays = _predict(after, name, primaries[0])
         if not successors or {*successors} - {*asking} or (successors, stays) == _predict(before, name, primaries[0]):
             continue
@@ -78,27 +69,9 @@ def _locate(cib: _Element, name: str) -> dict[str, bool]:
     return {node: view.role == "Promoted" for view in views if not view.failed for node in view.nodes}
 
 
-def _moves_container(cib: _Element, result: _Element, node: str) -> bool:
-    """Return whether a node belongs to a bundle, and has another host after a transition."""
-    bundles = cib.iterfind("configuration/resources/bundle")
-    is_bundled = any(each.name == node for bundle in bundles for each in list_bundle_nodes(bundle))
-    return is_bundled and _locate(cib, node) != _locate(result, node)
-
-
-def _is_promoted_elsewhere(cib: _Element, name: str, primary: str) -> bool:
-    """Return whether a bundle's primary keeps its role although its container moves."""
-    if cib.find("configuration/resources/bundle") is None:
-        return False
-    result = cib_after_transition(cib)
-    return _moves_container(cib, result, primary) and _locate(result, name).get(primary, False)
-
-
 def _predict(cib: _Element, name: str, primary: str) -> tuple[list[str], bool]:
     """Return the nodes of which one is meant to take over from a primary, and whether that stays nevertheless."""
-    config, result = Cib(deepcopy(cib)), cib_after_transition(cib)
-    places = _locate(result, name)
-    if _moves_container(cib, result, primary):
-        places.pop(primary, None)
+    config, places = Cib(deepcopy(cib)), _locate(cib_after_transition(cib), name)
     if stays := places.get(primary, False):  # The list may be all that keeps it there.
         for lists in config.root.iterfind(SET_PATH.removeprefix("/cib/")):
             del lists[:]

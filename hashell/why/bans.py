@@ -96,6 +96,8 @@ def _describe_ban(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
             text = f"{node.name} already runs the maximum number of instances of {clone.id} (clone-node-max={most})"
         case Kind.ELECTION:
             text = "it waits for the promotion of the only current replica, which PAF could refuse beside it"
+        case Kind.REPLICA_HOST:
+            text = f"each current replica of {top} stays on the host that has its data, until another is the primary"
         case Kind.CONNECTION:
             text = f"{node.name} is a guest or remote node, and {rsc.display_id()} cannot run on such nodes"
         case _:

@@ -78,7 +78,8 @@ def offer_paf_promotion(case: SchedulerDecisions, rsc: Resource, cause: Cause, n
     is_joining = any(each.pending or each.unclean for each in case.ws.nodes)
     if listed is None or is_awaited or is_joining or not case.ws.quorate or find_last_primary(case.original, name):
         return cause
-    return replace(cause, first=describe_comparison(node), remedy=Remedy("resource force-promote", rsc.top().id, node))
+    remedy = Remedy("resource force-promote", rsc.top(include_bundle=True).id, node)
+    return replace(cause, first=describe_comparison(node), remedy=remedy)
 
 
 def describe_comparison(node: str) -> str:

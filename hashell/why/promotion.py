@@ -11,16 +11,7 @@ from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
 from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held
-from hashell.stack.pengine import (
-    Role,
-    current_node,
-    find_list,
-    has_holds,
-    is_outdated,
-    list_unproved_replicas,
-    parse_role,
-    promotion_score,
-)
+from hashell.stack.pengine import Role, current_node, find_list, has_holds, is_outdated, parse_role, promotion_score
 from hashell.stack.pengine.decision_log import Kind
 from hashell.why.action_dependencies import (
     blocked_start_causes,
@@ -176,13 +167,10 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
     scores = _scores(case, rsc, instance, node)
     if is_outdated(case.ws, instance, node) and not any((cause.value or 0) < 0 for cause in scores):
         return [_outdated_cause(case, rsc, node)]
-    if instance in list_unproved_replicas(clone):
-        text = f"the replica on {node.name} is not known to be current since its start, while another one is"
-        return [Cause(kind="outdated-data", node=node.name, text=text)]
     if (score := instance.promotion_priority) < 0:
         negative = [cause for cause in scores if (cause.value or 0) < 0]
         if negative and _is_disowned_by_paf(case, clone, node):
-            remedy = Remedy("resource force-promote", clone.id, node.name)
+            remedy = Remedy("resource force-promote", rsc.top(include_bundle=True).id, node.name)
             return [replace(negative[0], remedy=remedy), *negative[1:]]
         if negative:
             return [replace(cause, remedy=constraint_remedy(case, cause.id, rsc)) for cause in negative]
@@ -221,7 +209,8 @@ def _outdated_cause(case: SchedulerDecisions, rsc: Resource, node: Node) -> Caus
     text = f"{' and '.join(holders) or 'no node'} {'have' if len(holders) > 1 else 'has'} the current data of {name}"
     text += f", while the replica on {node.name} may be outdated"
     nodes = [each for each in case.ws.nodes if each.name in holders]
-    remedy = Remedy("resource force-promote", clone.id, node.name) if node in rsc.active_nodes else ""
+    subject = rsc.top(include_bundle=True).id
+    remedy = Remedy("resource force-promote", subject, node.name) if node in rsc.active_nodes else ""
     if not nodes:  # none can return
         return Cause(kind="outdated-data", node=node.name, text=text, remedy=remedy)
     is_placed = any(leaf.next_node in nodes for leaf in clone.leaves())

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from hashell.lightclass import replace
 from hashell.model import replica_state
 from hashell.model.operation import OperationResult
-from hashell.model.replica_state import CURRENT_PREFIX, REPORT_PREFIX, VERDICT_PREFIX, Answer, Query, Report, State
+from hashell.model.replica_state import REPORT_PREFIX, VERDICT_PREFIX, Answer, Query, Report, State
 from hashell.model.result_codes import OcfCode
 from hashell.model.text.typed_json import to_json
 from hashell.model.values.ids import base_name
@@ -50,7 +50,6 @@ class _Instance:
     change: str = ""  #: the action that is under way
     is_running: bool = False  #: by its agent's last word
     is_promoted: bool = False  #: likewise
-    is_current: bool = False  #: by the last finding of a primary since this server started
     #: The verdict from a demotion until there is a primary. A new DC needs it, and Pacemaker's aborts for any change.
     final: str = ""
     due: float = 0.0
@@ -85,7 +84,6 @@ class ReplicaWatch:
         was_promoted, former = instance.is_promoted, instance.review
         if job.action in _CHANGES:
             instance.change, instance.due = job.action, 0.0
-            instance.is_current &= job.action not in ("start", "stop")
             if was_promoted or job.action == "promote":
                 instance.final = replica_state.format_verdict(former.verdict) if was_promoted else ""
             instance.run, instance.review = os.urandom(4).hex(), ReplicaReview(node)
@@ -138,8 +136,7 @@ class ReplicaWatch:
         del self._instances[name]
         async with self._tolerate_outage():
             await self._publish(instance.review.node, REPORT_PREFIX + name, None, is_private=True)
-            for prefix in (VERDICT_PREFIX, CURRENT_PREFIX):
-                await self._publish(instance.review.node, prefix + name, None)
+            await self._publish(instance.review.node, VERDICT_PREFIX + name, None)
 
     async def _report(self, name: str, instance: _Instance, requests: tuple[str, ...]) -> None:
         instance.due = time.monotonic() + INTERVAL
@@ -166,11 +163,6 @@ class ReplicaWatch:
             instance.final = ""
         verdict = instance.final or replica_state.format_verdict(review.verdict)
         await self._publish(node, VERDICT_PREFIX + name, verdict)
-        if "CRM_meta_physical_host" in instance.job.params:
-            own = (each.findings[node].state for each in reports.values() if node in each.findings)
-            if not instance.change and (state := next(own, State.CONNECTING)) is not State.CONNECTING:
-                instance.is_current = instance.is_promoted or state is State.CURRENT
-            await self._publish(node, CURRENT_PREFIX + name, "true" if instance.is_current else None)
         if node in reports and reports[node].run != run and reports[node].answer.state is State.CURRENT:
             await request_answers(self._attrd)  # the primary must not vouch for the next run
 

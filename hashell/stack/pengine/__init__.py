@@ -70,7 +70,6 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.replica_lists import find_list as find_list
     from hashell.stack.pengine.replica_lists import has_holds as has_holds
     from hashell.stack.pengine.replica_lists import is_outdated as is_outdated
-    from hashell.stack.pengine.replica_lists import list_unproved_replicas as list_unproved_replicas
     from hashell.stack.pengine.resource_queries import ACTIVE as ACTIVE
     from hashell.stack.pengine.resource_queries import current_node as current_node
     from hashell.stack.pengine.resource_queries import is_active as is_active
@@ -117,7 +116,7 @@ _EXPORTS = {
     "operations.digests": ("operation_digests",),
     "operations.op_config": ("configured_ops", "find_op", "op_meta", "parse_on_fail"),
     "operations.parameters": ("parameters",),
-    "replica_lists": ("find_list", "is_outdated", "has_holds", "list_unproved_replicas"),
+    "replica_lists": ("find_list", "is_outdated", "has_holds"),
     "resource_queries": ("ACTIVE", "current_node", "is_active", "role_of", "single_location"),
     "transition_summary": ("ResourceChange", "resource_changes"),
     "unpack": ("effective_now", "unpack_cluster"),

@@ -38,6 +38,7 @@ class Kind:
     CLONE_MAX = "clone-max"
     CLONE_NODE_MAX = "clone-node-max"
     ELECTION = "election"  #: an outdated standby of PAF would keep the only current replica from being promoted
+    REPLICA_HOST = "replica-host"  #: a bundle's current replica stays on the host that has its data
     UNMANAGED_HERE = "unmanaged-here"  #: an unmanaged resource stays where it is
     STOPPED = "stopped"  # the target role is Stopped
     MULTIPLE = "multiply-active"

@@ -8,8 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.query.agent import read_agent
-from hashell.model.replica_list import TRACK_REPLICAS, UPKEEP_TAG, read_former_list, split_nodes
-from hashell.model.replica_state import CURRENT_PREFIX
+from hashell.model.replica_list import DC_VERSION, TRACK_REPLICAS, UPKEEP_TAG, read_former_list, read_hosts, split_nodes
 from hashell.model.values.scalars import boolean
 from hashell.model.workloads import holds, profile_of
 from hashell.stack.pengine.enums import Role, Variant
@@ -29,7 +28,7 @@ _PROMOTION = f"{_HISTORY}/lrm_rsc_op[@operation='promote' or (@interval!='0' and
 
 def is_tracked(clone: Resource) -> bool:
     """Return whether a resource is a clone with one primary and one replica per node, whose list is not turned off."""
-    if clone.variant != Variant.CLONE or not clone.promotable or clone.parent is not None or clone.removed:
+    if clone.variant != Variant.CLONE or not clone.promotable or clone.removed:
         return False
     # By default `clone-max` is the number of nodes, but a replica stays outdated when its only peer is removed.
     has_replicas = clone.clone.clone_max > 1 or "clone-max" not in clone.meta
@@ -137,25 +136,22 @@ def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
     return not (find_primary(ws, clone) is instance and find_healthy_node(instance) is node)
 
 
-def list_unproved_replicas(clone: Resource) -> list[Resource]:
-    """Return the instances of a bundle that must leave the promotion to one whose server is known to be current.
+def find_fixed_hosts(ws: WorkingSet, bundle: Resource) -> dict[str, str]:
+    """Return by bundle node the host that a listed replica or the primary must not leave.
 
-    A bundle has no list, because its data belongs to the hosts. An instance whose container has moved starts with
-    another host's directory, possibly empty, and as a primary it would erase the other replicas.
+    A container that moves finds another directory, possibly an empty one, so it must first leave the list.
     """
-
-    def is_proved(instance: Resource) -> bool:
-        node = find_healthy_node(instance)
-        container = node.guest_launcher() if node is not None else None
-        if node is None or container is None or container.failed or container.next_node not in container.active_nodes:
-            return False
-        return role_of(instance, True) == Role.PROMOTED or CURRENT_PREFIX + instance.xml_id() in node.attrs
-
-    if clone.parent is None or clone.clone.promoted_max != 1 or not any(each.query for each in list_profiles(clone)):
-        return []
-    standbys = (each for each in clone.children if role_of(each, True) != Role.PROMOTED)
-    has_successor = any(is_proved(each) and each.promotion_priority >= 0 for each in standbys)
-    return [each for each in clone.children if each.managed and not is_proved(each)] if has_successor else []
+    clone = bundle.bundle.child
+    if clone is None or ws.options.get("dc-version") != DC_VERSION or not is_tracked(clone):
+        return {}
+    name, listed = find_list(ws, clone)
+    hosts = {node: host for node, host in read_hosts(ws.cib, name).items() if node in (listed or "").split()}
+    primary = find_primary(ws, clone)
+    for replica in bundle.bundle.replicas:
+        host = single_location(replica.container, ACTIVE)
+        if replica.node is not None and host is not None and replica.child is primary:
+            hosts[replica.node.node.name] = host.name
+    return hosts
 
 
 def list_data_holders(ws: WorkingSet, clone: Resource) -> list[Node]:

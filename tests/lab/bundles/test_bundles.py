@@ -12,7 +12,6 @@ from collections.abc import Iterator
 import pytest
 
 from hashell.model.exit_codes import ExitCode
-from hashell.model.replica_state import CURRENT_PREFIX
 from tests.lab.bundles import containers
 from tests.lab.harness import extras, peerlab
 from tests.lab.harness.fencing import FencedLab, mon
@@ -167,6 +166,9 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
     wait_for("a copy", lambda: ask(other, "get", "colour") == "red")
     host, standby = (cluster.replicas()[replica][1] for replica in (first, other))
 
+    def list_current() -> list[str]:
+        return alive.run("hashell", "configure", "get_property", "current-replicas-redis").stdout.split()
+
     def list_states() -> list[str]:
         status = json.loads(alive.run("hashell", "status", "--output-as=json").stdout)
         return [each["state"] for each in status["replicas"]]
@@ -184,8 +186,7 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
 
     wait_for("two current servers", lambda: list_states() == ["current", "current"])
     host = cluster.replicas()[leader][1]
-    standby_command = ("-y", "-w", "node", "standby", host.name)
-    wait_for("a switchover", lambda: alive.run("hashell", *standby_command, timeout=300).returncode == 0, 30, 1)
+    alive.run("hashell", "-y", "-w", "node", "standby", host.name, timeout=300, check=True)
     wait_for("two current servers", lambda: list_states() == ["current", "current"], 120)
     assert ask(leader := cluster.wait_promoted(), "get", "size") == "small"
     assert cluster.fenced() == []
@@ -194,12 +195,25 @@ def test_example_database_loses_no_data_with_its_container(cluster: BundleLab) -
     alive.run("hashell", "-w", "node", "online", host.name, timeout=300, check=True)
     assert ask(leader, "set", "shape", "round") == "OK"
     wait_for("a copy", lambda: all(ask(replica, "get", "shape") == "round" for replica in "01"))
-    wait_for("two current servers", lambda: alive.run("cibadmin", "-Q").stdout.count(f'name="{CURRENT_PREFIX}') == 2)
+    wait_for("two listed replicas", lambda: len(list_current()) == 2)
     cluster.replicas()[leader][1].kill()
     alive = cluster.alive()
     wait_for("the other replica's promotion", lambda: cluster.promoted() not in ("", leader), 300)
     wait_for("two current servers", lambda: list_states() == ["current", "current"], 120)
     assert [ask(replica, "get", "shape") for replica in "01"] == ["round", "round"]
+
+    # After a stop, each replica returns to its own directory, although the scores would now place it elsewhere.
+    wait_for("two listed replicas", lambda: len(list_current()) == 2)
+    cluster.wait_online()
+    hosts = {replica: host for replica, (_, host) in cluster.replicas().items()}
+    (spare,) = set(cluster.hosts) - set(hosts.values())
+    for words in (
+        f"configure location spare database 50: {spare.name}",
+        "resource stop database",
+        "resource start database",
+    ):
+        alive.run("hashell", "-y", "-w", *words.split(), timeout=300, check=True)
+    assert ask(cluster.wait_promoted(), "get", "shape") == "round"
 
 
 def test_logs_contain_no_internal_error(cluster: BundleLab) -> None:

@@ -1,74 +1,126 @@
-"""A bundle replica that may have started without the data is not promoted beside one that is known to be current."""
+"""A bundle's current replicas stay with their data, and only they are promoted."""
 
 from __future__ import annotations
 
 import pytest
 from lxml import etree
 
-from hashell.model.replica_state import CURRENT_PREFIX
+from hashell.grammar.editable_cib import Cib
+from hashell.model.replica_list import (
+    DC_VERSION,
+    HOSTS_PREFIX,
+    PREFIX,
+    ListPlan,
+    add_hosted_nodes,
+    build_section,
+    find_current_nodes,
+)
 from hashell.model.text.xml_format import parse
-from hashell.operations.switchover import _is_promoted_elsewhere
+from hashell.model.values.dates import from_epoch
+from hashell.operations.forced_promotion import force_promotion
 from hashell.prediction.resulting_cib import cib_after_transition
+from hashell.stack.pengine import schedule
 from hashell.status.dashboard.board_builder import build_board
 from hashell.why import explain
-from tests.stack.pengine.cibs import cib, options, state
+from tests.stack.pengine.cibs import cib, options
 
 BUNDLE = (
-    '<bundle id="b"><podman image="i" replicas="2" promoted-max="1"/><network control-port="9999"/>'
+    '<bundle id="b"><podman image="i" replicas="2" promoted-max="1"/><network control-port="9999"/>{meta}'
     '<primitive id="db" class="ocf" provider="heartbeat" type="redis"/></bundle>'
 )
-STANDBY_BAN = '<rsc_location id="ban" rsc="b" role="Promoted" node="b-1" score="-INFINITY"/>'
+UNTRACKED = '<meta_attributes id="m"><nvpair id="t" name="track-replicas" value="false"/></meta_attributes>'
+HOSTS = "b-0=n1 b-1=n2"
 
 
-def set_attributes(root: etree._Element, node: str, values: dict[str, str]) -> None:
-    holder = etree.SubElement(root.find(f"status/node_state[@uname='{node}']"), "transient_attributes", id=node)
-    pairs = etree.SubElement(holder, "instance_attributes", id=f"status-{node}")
-    for number, (name, value) in enumerate(values.items()):
-        etree.SubElement(pairs, "nvpair", id=f"status-{node}-{number}", name=name, value=value)
-
-
-def start(*current: str, constraints: str = "") -> etree._Element:
-    """Return a CIB in which both replicas run unpromoted. The first has the higher promotion score."""
-    nodes = "".join(state(number) for number in (1, 2, 3))
-    root = parse(cib(BUNDLE, constraints, nodes=3, states=nodes, config=options(stonith_enabled="false")))
-    for _ in range(3):
-        root = cib_after_transition(root)
+def build(listed: str = "", hosts: str = HOSTS, meta: str = "") -> etree._Element:
+    """Return a CIB with three nodes and the stopped bundle. The first replica has the higher promotion score."""
+    config = options(stonith_enabled="false", dc_version=DC_VERSION)
+    root = parse(cib(BUNDLE.format(meta=meta), nodes=3, config=config))
+    if listed:
+        (records,) = build_section(f"{PREFIX}db", listed)
+        records.extend(*build_section(f"{HOSTS_PREFIX}db", hosts))
+        root.find("configuration/crm_config").append(records)
     for node, score in (("b-0", "10"), ("b-1", "5")):
-        set_attributes(root, node, {"master-db": score} | ({f"{CURRENT_PREFIX}db": "true"} if node in current else {}))
+        add_location(root, node, score, role="Promoted")
     return root
 
 
-def list_next_primaries(root: etree._Element) -> list[str]:
-    views = build_board(cib_after_transition(root)).resources
-    return [node for view in views if view.kind == "primitive" and view.role == "Promoted" for node in view.nodes]
+def add_location(root: etree._Element, node: str, score: str, **more: str) -> None:
+    constraints = root.find("configuration/constraints")
+    etree.SubElement(constraints, "rsc_location", id=f"l{len(constraints)}", rsc="b", node=node, score=score, **more)
 
 
-@pytest.mark.parametrize(
-    ("current", "constraints", "primary"),
-    [((), "", "b-0"), (("b-0", "b-1"), "", "b-0"), (("b-1",), "", "b-1"), (("b-1",), STANDBY_BAN, "b-0")],
-)
-def test_current_replica_goes_first_if_it_can_be_promoted(current: tuple[str, ...], constraints: str, primary: str):
-    assert list_next_primaries(start(*current, constraints=constraints)) == [primary]
+def settle(root: etree._Element) -> etree._Element:
+    for _ in range(4):
+        root = cib_after_transition(root)
+    return root
 
 
-def test_primary_hands_over_only_when_its_container_moves():
-    root = cib_after_transition(start("b-0", "b-1"))
-    assert list_next_primaries(root) == ["b-0"]
-    etree.SubElement(
-        root.find("configuration/constraints"), "rsc_location", id="l", rsc="b", node="n1", score="-INFINITY"
-    )
-    assert list_next_primaries(root) == ["b-1"]
+def list_hosts(root: etree._Element) -> list[str]:
+    return ["".join(build_board(root).places(f"b-podman-{number}")) for number in (0, 1)]
 
 
-def test_switchover_check_sees_a_primary_that_only_changes_its_host():
-    root = cib_after_transition(start("b-0"))
-    assert not _is_promoted_elsewhere(root, "db", "b-0")
-    etree.SubElement(
-        root.find("configuration/constraints"), "rsc_location", id="l", rsc="b", node="n1", score="-INFINITY"
-    )
-    assert _is_promoted_elsewhere(root, "db", "b-0")
+def list_primaries(root: etree._Element) -> list[str]:
+    return list(build_board(root).primaries("b"))
 
 
-def test_why_names_the_replica_that_is_not_known_to_be_current():
-    assert '"outdated-data"' in "".join(explain(start("b-1"), "db", form="json"))
-    assert '"outdated-data"' not in "".join(explain(start("b-0", "b-1"), "db", form="json"))
+def plan(root: etree._Element) -> ListPlan:
+    (found,) = schedule(root, now=from_epoch(1700000000, 0)).working_set.replica_plans
+    return found
+
+
+def test_first_start_records_the_hosts():
+    assert (plan(build()).wanted_hosts, plan(build()).needs_commit) == (HOSTS, True)
+
+
+@pytest.mark.parametrize("hosts", [["n2", "n1"], ["n3", "n1"]])
+def test_listed_replicas_start_on_their_own_hosts(hosts: list[str]):
+    root = settle(build("b-0 b-1", f"b-0={hosts[0]} b-1={hosts[1]}"))
+    assert (list_hosts(root), list_primaries(root)) == (hosts, ["b-0"])
+
+
+def test_unlisted_replica_leaves_the_listed_ones_host_free_and_is_not_promoted():
+    root = settle(build("b-1", "b-0=n3 b-1=n1"))
+    assert (list_hosts(root), list_primaries(root)) == (["n2", "n1"], ["b-1"])
+    assert plan(root).wanted_hosts == "b-0=n2 b-1=n1"
+
+
+def test_primary_hands_over_before_its_container_moves():
+    root = settle(build("b-0 b-1"))
+    add_location(root, "n1", "-INFINITY")
+    root = settle(root)
+    assert (list_hosts(root), list_primaries(root)) == (["", "n2"], ["b-1"])
+    assert '"replica-host"' in "".join(explain(root, "b", form="json"))
+    assert (plan(root).wanted, plan(root).wanted_hosts) == ("b-1", HOSTS)
+
+    root.find(f".//nvpair[@name='{PREFIX}db']").set("value", "b-1")
+    assert plan(root).wanted_hosts == "b-0=n3 b-1=n2"
+    assert (list_hosts(settle(root)), list_primaries(settle(root))) == (["n3", "n2"], ["b-1"])
+
+
+def test_primary_stays_on_its_host_before_there_is_a_list():
+    root = settle(build())
+    add_location(root, "n3", "INFINITY")
+    assert (list_hosts(settle(root))[0], plan(root).wanted) == ("n1", "b-0")
+
+
+def test_outdated_replica_is_promoted_only_by_force():
+    root = build("b-0")
+    add_location(root, "n1", "-INFINITY")
+    config = Cib(settle(root))
+    assert list_primaries(config.root) == []
+    force_promotion(config, "b", "b-1")
+    assert find_current_nodes(config.root, "db") == ("db", ["b-1"])
+    assert list_primaries(settle(config.root)) == ["b-1"]
+
+
+def test_untracked_bundle_moves_freely():
+    root = build("b-0", meta=UNTRACKED)
+    add_location(root, "n1", "-INFINITY")
+    assert find_current_nodes(root, "db") is None
+    assert (plan(root).wanted, plan(root).stored_hosts, plan(root).wanted_hosts) == (None, HOSTS, "")
+    assert sorted(list_hosts(settle(root))) == ["n2", "n3"]
+
+
+def test_replaced_host_takes_its_replica_with_it():
+    assert add_hosted_nodes(build("b-0 b-1"), "db", ["n2"]) == {"n2", "b-1"}

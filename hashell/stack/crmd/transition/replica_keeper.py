@@ -15,6 +15,7 @@ from hashell.model.faults import Fault, FaultId
 from hashell.model.operation.duplicates import Duplicate
 from hashell.model.replica_list import (
     FORMER_TAG,
+    HOSTS_PREFIX,
     PREFIX,
     PRIMARY_PREFIX,
     SET_PATH,
@@ -71,6 +72,7 @@ class ReplicaKeeper:
         for plan in graph.replica_plans:
             if plan.resource in self._blocked and not any(name in promoted for name in plan.primitives):
                 self._unblock(plan.resource)
+            self._set_property(HOSTS_PREFIX + plan.resource, plan.stored_hosts, plan.wanted_hosts)
             if plan.wanted is None:  # first, so that the set is empty after the deletion of the list
                 self._record_primary(plan.resource, plan.wanted_primary)
             if plan.wanted != plan.stored or plan.resource in self._uncommitted:
@@ -281,11 +283,13 @@ class ReplicaKeeper:
 
     def _record_primary(self, resource: str, node: str) -> None:
         """Record the node of a primary, or with "" that it has ended."""
-        name, former = PRIMARY_PREFIX + resource, self._primaries.get(resource, "")
+        self._set_property(PRIMARY_PREFIX + resource, self._primaries.get(resource, ""), node)
         self._primaries[resource] = node
-        if node and node != former:
-            self._ctx.cib("cib_modify", "crm_config", build_section(name, node), CallOption.CAN_CREATE)
-        elif node != former:
+
+    def _set_property(self, name: str, former: str, value: str) -> None:
+        if value and value != former:
+            self._ctx.cib("cib_modify", "crm_config", build_section(name, value), CallOption.CAN_CREATE)
+        elif value != former:
             self._ctx.cib("cib_delete", build_path(name, former), None, CallOption.XPATH)
 
     def _report_outdated(self, resource: str, nodes: tuple[str, ...]) -> None:

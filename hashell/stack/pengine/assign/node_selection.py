@@ -22,7 +22,7 @@ from hashell.stack.pengine.constructors.colocations import new_colocation
 from hashell.stack.pengine.decision_log import Kind, scores_of
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role, Variant
 from hashell.stack.pengine.node_ranking import any_usable, best_entry, copy_table, is_node_available, is_usable
-from hashell.stack.pengine.replica_lists import list_data_holders
+from hashell.stack.pengine.replica_lists import find_fixed_hosts, list_data_holders
 from hashell.stack.pengine.resource_queries import current_node, role_of
 from hashell.stack.pengine.unpack.location_scores import ban
 from hashell.stack.pengine.unpack.node_scores import threshold_reached
@@ -222,6 +222,7 @@ def _assign_bundle(ws: WorkingSet, bundle: Resource, prefer: Node | None, stop_i
     bundle.assigning = True
     show_scores(ws, "pcmk__bundle_assign", bundle)
     containers = [replica.container for replica in data.replicas]
+    _keep_containers_with_data(ws, bundle)
     sort_instances(ws, containers)
     _distribute(ws, bundle, containers, data.nreplicas, data.nreplicas_per_host)
     for replica in data.replicas:
@@ -234,6 +235,16 @@ def _assign_bundle(ws: WorkingSet, bundle: Resource, prefer: Node | None, stop_i
     bundle.assigning = False
     bundle.unassigned = False
     data.nesting -= 1
+
+
+def _keep_containers_with_data(ws: WorkingSet, bundle: Resource) -> None:
+    """Ban each current replica's container from all hosts but its own, and the other containers from that host."""
+    hosts = find_fixed_hosts(ws, bundle)
+    for replica in bundle.bundle.replicas if hosts else ():
+        own = hosts.get(replica.node.node.name) if replica.node is not None else None
+        for node in ws.nodes:
+            if node.name != own and (own is not None or node.name in hosts.values()):
+                ban(ws, replica.container, node, Kind.REPLICA_HOST)
 
 
 def _assign_replica(ws: WorkingSet, replica: Replica, prefer: Node | None, stop_if_fail: bool) -> None:

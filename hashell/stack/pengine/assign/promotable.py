@@ -17,7 +17,7 @@ from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role
 from hashell.stack.pengine.merge_sort import merge_sort
 from hashell.stack.pengine.node_ranking import is_node_available
-from hashell.stack.pengine.replica_lists import is_outdated, list_election_rivals, list_unproved_replicas
+from hashell.stack.pengine.replica_lists import is_outdated, list_election_rivals
 from hashell.stack.pengine.resource_queries import ASSIGNED, location_nodes, node_attribute, role_of, single_location
 from hashell.stack.pengine.unpack.location_scores import ban
 
@@ -109,8 +109,6 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
         entry.count = 0
     for instance in clone.children:
         _set_priority(ws, clone, instance)
-    for instance in list_unproved_replicas(clone):
-        instance.priority = instance.promotion_priority = -INF
     _sort(ws, clone)
     resting = list(filter(_is_promoted_in_maintenance, clone.children)) if COUNT_RESTING in ws.options else []
     promoted = len(resting)

@@ -8,13 +8,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
-from hashell.model.replica_list import DC_VERSION, ListPlan, format_nodes, read_former_list, split_nodes
+from hashell.model.replica_list import (
+    DC_VERSION,
+    ListPlan,
+    format_hosts,
+    format_nodes,
+    read_former_list,
+    read_hosts,
+    split_nodes,
+)
 from hashell.model.replica_state import FINAL_PREFIX, VERDICT_PREFIX, parse_verdict
 from hashell.model.workloads.holds import is_probed
 from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.constructors.orderings import relate
-from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel, Role
+from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel, Role, Variant
 from hashell.stack.pengine.replica_lists import (
+    find_fixed_hosts,
     find_healthy_node,
     find_list,
     find_primary,
@@ -40,18 +49,21 @@ def plan_replica_lists(ws: WorkingSet) -> None:
     if ws.options.get("dc-version") != DC_VERSION:
         return
     may_change = ws.quorate or ws.no_quorum_policy == QuorumPolicy.IGNORE
-    clones = [_Replicas(ws, clone) for clone in ws.resources if is_tracked(clone) and clone.children]
+    tops = (top.bundle.child or top if top.variant == Variant.BUNDLE else top for top in ws.resources)
+    clones = [_Replicas(ws, clone) for clone in tops if is_tracked(clone) and clone.children]
     ws.replica_plans = [each.plan(may_change=may_change) for each in clones]
     tracked = {plan.resource for plan in ws.replica_plans}
     for name, value in ws.replica_lists.items() if may_change else ():
         if name not in tracked and _is_obsolete(ws, name, value):
-            ws.replica_plans.append(ListPlan(name, value, None, stored_primary=ws.recorded_primaries.get(name, "")))
+            primary, hosts = ws.recorded_primaries.get(name, ""), format_hosts(read_hosts(ws.cib, name))
+            ws.replica_plans.append(ListPlan(name, value, None, stored_primary=primary, stored_hosts=hosts))
 
 
 def _is_obsolete(ws: WorkingSet, name: str, value: str) -> bool:
     """Return whether to delete a list that no clone uses. One that bans a node outlasts a deletion of its resource."""
     is_configured = any(name in list_primitives(top) for top in ws.resources if not top.removed)
-    return is_configured or all(node.name in value.split() for node in ws.nodes if not node.is_pacemaker_remote())
+    nodes = [*read_hosts(ws.cib, name)] or [node.name for node in ws.nodes if not node.is_pacemaker_remote()]
+    return is_configured or all(node in value.split() for node in nodes)
 
 
 def _runs_pacemaker(node: Node) -> bool:
@@ -108,7 +120,9 @@ class _Replicas:
         plan = plan._replace(starts_with_primary=has_holds(clone), stored_primary=recorded, wanted_primary=recorded)
         knows_latest = self._has_election or any(each.scores_standbys or each.records_status for each in self._profiles)
         plan = plan._replace(records_primary=not knows_latest, has_upkeep=has_upkeep(self._ws), may_change=may_change)
-        plan = plan._replace(asking=self._asking)
+        hosts = format_hosts(read_hosts(self._ws.cib, self._name))
+        plan = plan._replace(asking=self._asking, stored_hosts=hosts)
+        plan = plan._replace(wanted_hosts=self._choose_hosts() if may_change else hosts)
         former = read_former_list(self._ws.cib, self._name)
         plan = plan._replace(stored_former=former, wanted_former=self._choose_former(former) if may_change else former)
         if not may_change:
@@ -143,6 +157,16 @@ class _Replicas:
                 relate(first, then, Rel.ORDERED)
         checks = tuple(action.id for action in (*standby_checks, *primary_checks))
         return plan._replace(candidates=tuple(node.name for node in candidates), checks=checks)
+
+    def _choose_hosts(self) -> str:
+        """Return the hosts of a bundle's replicas. That of an unlisted one is recorded before it can be listed."""
+        if (bundle := self._clone.parent) is None:
+            return ""
+        hosts = read_hosts(self._ws.cib, self._name)
+        for replica in bundle.bundle.replicas:
+            if replica.node is not None and (host := replica.container.next_node) is not None:
+                hosts[replica.node.node.name] = host.name
+        return format_hosts(hosts | find_fixed_hosts(self._ws, bundle))
 
     def _choose_former(self, former: str) -> str:
         """Return the list from before a gap, while there is no primary and a probe may still find one in that list."""

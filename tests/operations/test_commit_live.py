@@ -78,7 +78,7 @@ def undo_in_monitor(site: Site) -> None:
 
 def delete_in_editor(site: Site) -> None:
     with closing(Draft(Connection(place=lambda: source_of(site)))) as draft:
-        draft.delete("stack", "mount", "database", force=True)
+        draft.delete("stack", "mount", "database")
         draft.commit(shown=draft.config.root)
 
 

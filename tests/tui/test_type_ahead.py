@@ -124,7 +124,7 @@ async def test_visible_review_accepts_its_answer_while_it_opens(tmp_path: Path) 
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         before = path.read_text()
         opened = delay_next_key(app)
         type_at_once(app, "ctrl+s")
@@ -143,7 +143,7 @@ async def test_key_typed_before_a_preview_is_drawn_does_not_commit_it(tmp_path: 
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         before = path.read_text()
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "y Save" in shown(app))

@@ -270,7 +270,7 @@ class Studio(ConstraintCommands):
 
     async def _delete(self, names: list[str]) -> None:
         entries, here = self.desk.picture.entries, self.outline.entry
-        await self.change(lambda draft: draft.delete(*names, force=True))  # the review shows what would stop
+        await self.change(lambda draft: draft.delete(*names))
         self._select_neighbour(entries, here)
 
     def _select_neighbour(self, entries: Sequence[Entry], here: Entry | None) -> None:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from lxml.etree import _Element as Element
 
-from hashell.authoring.deletion_checks import deleted_resources, refuse_deleting_active_nodes
+from hashell.authoring.deletion_checks import refuse_deleting_active_nodes
 from hashell.authoring.fencing_warnings import check_fencing_loss, check_unused_devices
 from hashell.authoring.validation import is_fatal
 from hashell.authoring.workspace import Workspace
@@ -188,18 +188,12 @@ class Draft:
         trial.root = merge(written, trial.root, now, {clash.owner: True for clash in clashes}).root
         return trial, renamed, clashes
 
-    def delete(self, *ids: str, force: bool = False) -> None:
-        """Delete objects and those that depend on them. Running resources are deleted only with `force`."""
+    def delete(self, *ids: str) -> None:
+        """Delete objects and those that depend on them, even if they run. The review shows what would stop."""
         refuse_deleting_active_nodes(self._space.present(), ids)
-        with self._space.change(is_explicit=True) as before:
+        with self._space.change(is_explicit=True):
             objects.delete(self.config, list(ids))
-            if not force and (running := self._deleted_running_resources(before)):
-                raise failed(
-                    f"{', '.join(running)} would be stopped by this deletion",
-                    "stop it first, or force the deletion",
-                    reason="resource-running",
-                )
-        self._note(f"configure delete {'--force ' if force else ''}{' '.join(ids)}")
+        self._note(f"configure delete --force {' '.join(ids)}")
 
     def switch_fencing_on(self) -> None:
         """Enable fencing in the draft by changing the cluster property that currently disables it.
@@ -216,11 +210,6 @@ class Draft:
         with self._space.change():
             self.config.root = self.original.root
         self._note(DISCARD)
-
-    def _deleted_running_resources(self, before: Element) -> list[str]:
-        gone = deleted_resources(before, self.config.root)
-        active = self._active(before) if gone else ()
-        return [name for name in gone if name in active]
 
     def undo(self) -> bool:
         """Undo the last change. Return False if there is none."""

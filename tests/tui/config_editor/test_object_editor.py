@@ -112,7 +112,7 @@ async def test_plan_is_shown_without_waiting_for_node_checks(tmp_path: Path, mon
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
         try:
-            await screen.change(lambda draft: draft.delete("db", force=True))
+            await screen.change(lambda draft: draft.delete("db"))
             await until(pilot, lambda: "stop db" in said(screen, "studio-plan"))
         finally:
             answered.set()

@@ -118,7 +118,7 @@ async def test_commit_is_retried_after_a_lost_connection(tmp_path: Path, monkeyp
     monkeypatch.setattr(Draft, "commit", lost_at_first)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
@@ -138,7 +138,7 @@ async def test_draft_is_kept_when_no_node_answers(
     monkeypatch.setattr(review, "_FAILOVER_TIMEOUT", 0.0)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         if by_ssh:
@@ -167,7 +167,7 @@ async def test_commit_to_a_frozen_node_keeps_the_draft_and_can_be_retried(
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         app.view.trouble = "the cluster does not answer"
@@ -192,7 +192,7 @@ async def test_committed_draft_is_not_offered_again_and_its_outcome_is_updated(
     monkeypatch.setattr(review, "new_problems", lambda before, after: list(wrong))
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
@@ -219,7 +219,7 @@ async def test_review_keeps_waiting_while_a_busy_cluster_does_not_answer(
     monkeypatch.setattr(review, "_FAILOVER_TIMEOUT", 0.0)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
@@ -236,7 +236,7 @@ async def test_node_lost_during_the_review_updates_it(tmp_path: Path) -> None:
     path = cib_file(tmp_path)
     async with monitor(path, size=(120, 40)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("web", force=True))
+        await screen.change(lambda draft: draft.delete("web"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         before = said(app.screen, "review-text")
@@ -251,7 +251,7 @@ async def test_draft_is_restored_in_the_next_session(tmp_path: Path) -> None:
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "escape", "q", "y")
         await until(pilot, lambda: not app.is_running)
     async with monitor(path) as (app, pilot):
@@ -267,7 +267,7 @@ async def test_draft_is_autosaved_and_removed_when_undone(tmp_path: Path, monkey
     drafts = tmp_path / "state/hashell/drafts"
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         # The hidden file of an atomic write can vanish at any time.
         await until(pilot, lambda: any("db" in path.read_text() for path in drafts.glob("[!.]*")))
         await press(pilot, "ctrl+z")
@@ -323,7 +323,7 @@ async def test_rolled_back_change_is_not_reported_as_applied(tmp_path: Path, mon
     monkeypatch.setattr(review, "wait_for_commit", settled)
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
@@ -402,7 +402,7 @@ async def test_invalid_configuration_cannot_be_committed(tmp_path: Path) -> None
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         theirs = '<rsc_colocation id="friend" score="INFINITY" rsc="www" with-rsc="db"/></constraints>'
         becomes(path, "</constraints>", theirs)
         await until(pilot, lambda: bool(screen.desk.picture.text("friend")))
@@ -439,7 +439,7 @@ async def test_failure_after_a_change_is_shown_while_its_confirmation_is_pending
     monkeypatch.setattr(review, "new_problems", lambda before, after: list(wrong))
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")

@@ -212,7 +212,7 @@ async def test_read_only_mode_writes_no_file(tmp_path: Path) -> None:
 async def test_draft_is_discarded_after_confirmation_and_can_be_restored(tmp_path: Path) -> None:
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         await screen.change(lambda draft: draft.put("primitive aside ocf:pacemaker:Dummy"))
         assert screen.outline.go_to("aside")
         await press(pilot, "d")
@@ -249,7 +249,7 @@ async def test_draft_survives_a_terminal_hangup(tmp_path: Path) -> None:
     path = cib_file(tmp_path)
     async with monitor(path) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         os.kill(os.getpid(), signal.SIGHUP)
         await until(pilot, lambda: not app.is_running)
     # A real monitor's process waits for the thread that saves the draft before it exits.

@@ -89,7 +89,7 @@ async def test_urgent_flags_are_shown_above_every_view(tmp_path: Path) -> None:
     path = cib_file(tmp_path, with_options(cluster(), maintenance_mode="true", stonith_enabled="false"))
     async with monitor(path, size=(50, 24)) as (app, pilot):
         screen = await studio(app, pilot)
-        await screen.change(lambda draft: draft.delete("db", force=True))
+        await screen.change(lambda draft: draft.delete("db"))
         for key in ("", "G", "F", "H", "ctrl+s"):
             if key:
                 await press(pilot, key)

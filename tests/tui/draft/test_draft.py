@@ -72,21 +72,19 @@ def test_rename_updates_references_and_refuses_an_existing_name(path: Path) -> N
         draft.put("primitive ip ocf:pacemaker:Dummy", "data")
 
 
-def test_running_resource_cannot_be_renamed_and_is_deleted_only_by_force(path: Path) -> None:
+def test_running_resource_cannot_be_renamed_but_can_be_deleted(path: Path) -> None:
     draft = draft_of(path, "db")
     with pytest.raises(HashellError, match="cannot rename .* while it is running"):
         draft.put("primitive data ocf:pacemaker:Dummy", "db")
-    with pytest.raises(HashellError, match="db would be stopped"):
-        draft.delete("db")
     assert not draft.pending and draft.done == ()
-    draft.delete("db", force=True)
+    draft.delete("db")
     assert draft.marks()["db"] == "-"
 
 
 def test_active_member_cannot_be_deleted(path: Path) -> None:
     draft = draft_of(path)
     with pytest.raises(HashellError, match="node1: it is an active cluster member.*cluster remove node1"):
-        draft.delete("node1", force=True)
+        draft.delete("node1")
     assert not draft.pending
     path.write_text(path.read_text().replace('in_ccm="true"', 'in_ccm="false"'))
     draft.delete("node1")
@@ -208,7 +206,7 @@ def test_losing_the_last_fence_device_is_reported_only_for_that_change(path: Pat
     assert any("the last fencing device that is not stopped" in one.diagnostic.text() for one in draft.findings())
     draft.undo()
     draft.put("property stonith-enabled=false")
-    draft.delete("power", force=True)
+    draft.delete("power")
     assert any("power is the last fencing device" in one.diagnostic.text() for one in draft.findings())
     draft.commit(force=True, accepted=[Hazard.UNFENCED_DATA])
     draft.put(NEW)

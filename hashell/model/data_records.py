@@ -199,6 +199,8 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
             applying = replica_list.find_current_nodes(after, heir)  # it may be a leftover of the heir's name
             is_lifted = successor is not None and (applying is None or applying[0] != record.resource)
             is_intact = not (is_lifted and replica_list.has_outdated_replica(before, record.resource))
+            if replica_list.has_listed_replica(before, record.resource):  # a bundle's nodes are named after it
+                is_intact &= replica_list.has_listed_replica(after, heir)
         else:
             is_intact = heir == record.resource or record.is_kept_by_dc
         if not is_intact:

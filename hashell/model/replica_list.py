@@ -118,6 +118,14 @@ def has_outdated_replica(cib: etree._Element, resource: str) -> bool:
     return len(listed) < most and any(node not in listed for node in nodes)
 
 
+def has_listed_replica(cib: etree._Element, resource: str) -> bool:
+    """Return False if a bundle's list is in force, and names none of the nodes that the bundle has."""
+    found, top = find_current_nodes(cib, resource), _find_clone(cib, resource)
+    if found is None or top is None or top.tag != "bundle":
+        return True
+    return any(node.name in found[1] for node in list_bundle_nodes(top))
+
+
 def _find_clone(cib: etree._Element, resource: str) -> etree._Element | None:
     tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master", "bundle"))
     return next((top for top in tops if any(each.get("id") == resource for each in top.iter())), None)

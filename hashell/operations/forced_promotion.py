@@ -8,7 +8,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.cib.hidden_parts import require_visible
 from hashell.model.data_records import RecordReader, find_holders, list_outdated
-from hashell.model.replica_list import has_one_primary
+from hashell.model.replica_list import has_one_primary, read_hosts
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
@@ -29,6 +29,10 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     require_visible(cib.root, f"the state of {name}")
     board = build_board(cib.root)
     primitives = [each.get("id", "") for each in clone.iter("primitive")]
+    hosts = read_hosts(cib.root, primitives[0])
+    node = next((each for each, host in hosts.items() if host == node and each in board.places(name)), node)
+    on_hosts = cib.query.meta(cib.resource(primitives[0])).get("container-attribute-target") == "host"
+    owner = hosts.get(node, node) if on_hosts else node  # of the agent's attributes
     # After a refused promotion, the instance counts as promoted until it has been recovered.
     failing = (view for view in board.resources if view.failed and base_name(view.id) in primitives)
     refused = {each for view in failing for each in view.nodes if has_lost_election(cib.root, primitives[0], each)}
@@ -56,11 +60,11 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     if node not in held and not any(view.serves for view in instances):  # a pending start may still find no data
         raise failed(f"{name} is not running on {node}", f"see `why {name} {node}`", reason="resource-not-running")
     if has_holds:  # the scheduler then keeps the other standbys out of PAF's election
-        set_node_attribute(cib, node, f"master-{primitives[0]}", PRIMARY_SCORE)
+        set_node_attribute(cib, owner, f"master-{primitives[0]}", PRIMARY_SCORE)
     for record in records:
         if record.is_replica_list:
             record.element.set("value", node)
         elif record.key.name.endswith("-data-status"):
-            record.element.set("value", "LATEST" if record.key.node == node else "DISCONNECT")
+            record.element.set("value", "LATEST" if record.key.node == owner else "DISCONNECT")
         elif record.key.kind == "ban":
             detach(record.element)

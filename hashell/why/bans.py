@@ -15,7 +15,7 @@ from hashell.model.hints import Remedy
 from hashell.model.secrets import redact_value
 from hashell.model.values.rules import Context, evaluate
 from hashell.model.values.scores import score_text
-from hashell.stack.pengine import INF, Variant, utilization_value
+from hashell.stack.pengine import INF, Variant, find_fixed_hosts, utilization_value
 from hashell.stack.pengine.decision_log import Entry, Kind
 from hashell.status.dashboard.inactive_resources import list_lineage
 from hashell.status.node_health import describe_health, worst_health
@@ -97,7 +97,8 @@ def _describe_ban(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
         case Kind.ELECTION:
             text = "it waits for the promotion of the only current replica, which PAF could refuse beside it"
         case Kind.REPLICA_HOST:
-            text = f"each current replica of {top} stays on the host that has its data, until another is the primary"
+            hosts = " and ".join(sorted(find_fixed_hosts(case.ws, rsc.top(include_bundle=True)).values()))
+            text = f"each current replica of {top} stays with its data, on {hosts}, until another is the primary"
         case Kind.CONNECTION:
             text = f"{node.name} is a guest or remote node, and {rsc.display_id()} cannot run on such nodes"
         case _:

@@ -67,6 +67,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.operations.op_config import op_meta as op_meta
     from hashell.stack.pengine.operations.op_config import parse_on_fail as parse_on_fail
     from hashell.stack.pengine.operations.parameters import parameters as parameters
+    from hashell.stack.pengine.replica_lists import find_fixed_hosts as find_fixed_hosts
     from hashell.stack.pengine.replica_lists import find_list as find_list
     from hashell.stack.pengine.replica_lists import has_holds as has_holds
     from hashell.stack.pengine.replica_lists import is_outdated as is_outdated
@@ -116,7 +117,7 @@ _EXPORTS = {
     "operations.digests": ("operation_digests",),
     "operations.op_config": ("configured_ops", "find_op", "op_meta", "parse_on_fail"),
     "operations.parameters": ("parameters",),
-    "replica_lists": ("find_list", "is_outdated", "has_holds"),
+    "replica_lists": ("find_fixed_hosts", "find_list", "is_outdated", "has_holds"),
     "resource_queries": ("ACTIVE", "current_node", "is_active", "role_of", "single_location"),
     "transition_summary": ("ResourceChange", "resource_changes"),
     "unpack": ("effective_now", "unpack_cluster"),

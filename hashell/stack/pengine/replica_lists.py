@@ -8,7 +8,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.model.query.agent import read_agent
-from hashell.model.replica_list import DC_VERSION, TRACK_REPLICAS, UPKEEP_TAG, read_former_list, read_hosts, split_nodes
+from hashell.model.replica_list import (
+    DC_VERSION,
+    TRACK_REPLICAS,
+    UPKEEP_TAG,
+    format_nodes,
+    read_former_list,
+    read_hosts,
+    split_nodes,
+)
 from hashell.model.values.scalars import boolean
 from hashell.model.workloads import holds, profile_of
 from hashell.stack.pengine.enums import Role, Variant
@@ -50,7 +58,28 @@ def find_list(ws: WorkingSet, clone: Resource) -> tuple[str, str | None]:
     names = list_primitives(clone)
     name = next((name for name in names if name in ws.replica_lists), names[0] if names else "")
     listed = ws.replica_lists.get(name)
-    return name, ws.recorded_primaries[name] if _has_primary_returned(ws, clone, name) else listed
+    if _has_primary_returned(ws, clone, name):
+        return name, ws.recorded_primaries[name]
+    if listed is not None and (emptied := _list_emptied(ws, clone, name).intersection(listed.split())):
+        return name, format_nodes(set(listed.split()) - emptied, listed.split()[0])
+    return name, listed
+
+
+def find_host(ws: WorkingSet, resource: str, node: str) -> Node | None:
+    """Return the node with a replica's data: the named one, or the recorded host of that bundle node."""
+    return ws.find_node(read_hosts(ws.cib, resource).get(node, node))
+
+
+def _list_emptied(ws: WorkingSet, clone: Resource, name: str) -> set[str]:
+    """Return the bundle nodes that have lost their data, with a removed host or with a container without storage."""
+    if (bundle := clone.parent) is None:
+        return set()
+    replicas = {each.node.node.name: each for each in bundle.bundle.replicas if each.node is not None}
+    emptied = {node for node in replicas if find_host(ws, name, node) is None}
+    running = {node for node, each in replicas.items() if each.child and find_healthy_node(each.child)}
+    if bundle.xml.find("storage/storage-mapping") is None and running.intersection(ws.replica_lists[name].split()):
+        emptied.update(node for node, each in replicas.items() if each.container.failed)
+    return emptied
 
 
 def has_upkeep(ws: WorkingSet) -> bool:
@@ -64,15 +93,16 @@ def _has_primary_returned(ws: WorkingSet, clone: Resource, name: str) -> bool:
     It may have written alone, while its disk could not store the removal of a standby, or while it had no quorum. If
     it stays away, the voter or the third node has that removal.
     """
-    node = ws.find_node(ws.recorded_primaries[name]) if name in ws.recorded_primaries else None
+    primary = ws.recorded_primaries.get(name, "")
+    node = find_host(ws, name, primary) if primary else None
     if node is None or node.unclean or not (node.online or node.pending) or has_upkeep(ws):
         return False
-    if node.name not in ws.replica_lists.get(name, "").split() or any(map(find_healthy_node, _list_promoted(clone))):
+    if primary not in ws.replica_lists.get(name, "").split() or any(map(find_healthy_node, _list_promoted(clone))):
         return False
     if ws.in_maintenance or node.maintenance or any(map(_is_unmanaged_on_purpose, clone.leaves())):
         return False  # An administrator may have switched over, and some agents' probes do not show the role.
     # PAF's election is part of the promotion, and may not have confirmed the recorded node.
-    return not has_holds(clone) or holds.find_last_primary(ws.cib, name) == node.name
+    return not has_holds(clone) or holds.find_last_primary(ws.cib, name) == primary
 
 
 def read_list(ws: WorkingSet, clone: Resource) -> list[str] | None:
@@ -145,12 +175,13 @@ def find_fixed_hosts(ws: WorkingSet, bundle: Resource) -> dict[str, str]:
     if clone is None or ws.options.get("dc-version") != DC_VERSION or not is_tracked(clone):
         return {}
     name, listed = find_list(ws, clone)
-    hosts = {node: host for node, host in read_hosts(ws.cib, name).items() if node in (listed or "").split()}
-    primary = find_primary(ws, clone)
+    recorded, primary, hosts = read_hosts(ws.cib, name), find_primary(ws, clone), {}
     for replica in bundle.bundle.replicas:
-        host = single_location(replica.container, ACTIVE)
-        if replica.node is not None and host is not None and replica.child is primary:
-            hosts[replica.node.node.name] = host.name
+        node = replica.node.node.name if replica.node is not None else ""
+        if replica.child is primary and (host := single_location(replica.container, ACTIVE)):
+            hosts[node] = host.name
+        elif node in recorded and node in (listed or "").split():
+            hosts[node] = recorded[node]
     return hosts
 
 

@@ -6,12 +6,16 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.editable_cib import Cib
+from hashell.model.data_records import find_overridden
 from hashell.model.replica_list import (
     DC_VERSION,
     HOSTS_PREFIX,
     PREFIX,
+    PRIMARY_PREFIX,
+    SET_ID,
     ListPlan,
     add_hosted_nodes,
+    build_pair,
     build_section,
     find_current_nodes,
 )
@@ -29,6 +33,8 @@ BUNDLE = (
     '<primitive id="db" class="ocf" provider="heartbeat" type="redis"/></bundle>'
 )
 UNTRACKED = '<meta_attributes id="m"><nvpair id="t" name="track-replicas" value="false"/></meta_attributes>'
+STORAGE = '<storage><storage-mapping id="s" source-dir-root="/srv" target-dir="/data"/></storage>'
+OFFLINE = {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down"}
 HOSTS = "b-0=n1 b-1=n2"
 
 
@@ -104,12 +110,13 @@ def test_primary_stays_on_its_host_before_there_is_a_list():
     assert (list_hosts(settle(root))[0], plan(root).wanted) == ("n1", "b-0")
 
 
-def test_outdated_replica_is_promoted_only_by_force():
+@pytest.mark.parametrize("node", ["b-1", "n2"])
+def test_outdated_replica_is_promoted_only_by_force(node: str):
     root = build("b-0")
     add_location(root, "n1", "-INFINITY")
     config = Cib(settle(root))
     assert list_primaries(config.root) == []
-    force_promotion(config, "b", "b-1")
+    force_promotion(config, "b", node)
     assert find_current_nodes(config.root, "db") == ("db", ["b-1"])
     assert list_primaries(settle(config.root)) == ["b-1"]
 
@@ -124,3 +131,41 @@ def test_untracked_bundle_moves_freely():
 
 def test_replaced_host_takes_its_replica_with_it():
     assert add_hosted_nodes(build("b-0 b-1"), "db", ["n2"]) == {"n2", "b-1"}
+
+
+@pytest.mark.parametrize(("is_host_back", "wanted"), [(True, "b-1"), (False, "b-0 b-1")])
+def test_last_primary_goes_first_after_a_gap_only_if_its_host_is_a_member(is_host_back: bool, wanted: str):
+    root = build("b-0 b-1")
+    root.find(f".//cluster_property_set[@id='{SET_ID}']").append(build_pair(f"{PRIMARY_PREFIX}db", "b-1"))
+    if not is_host_back:
+        root.find("status/node_state[@uname='n2']").attrib.update(OFFLINE)
+    assert plan(root).wanted == wanted
+    root.find(f".//nvpair[@name='{PREFIX}db']").set("value", wanted)
+    assert list_primaries(settle(root)) == ["b-1" if is_host_back else "b-0"]
+
+
+def test_promotion_does_not_keep_a_replica_that_cannot_run():
+    root = settle(build("b-0 b-1"))
+    add_location(root, "n1", "-INFINITY")
+    assert plan(root).assigned == ("b-1",)
+
+
+def test_replica_of_a_removed_host_leaves_the_list_before_it_gets_another():
+    root = build("b-0 b-1", "b-0=gone b-1=n2")
+    assert (plan(root).wanted, plan(root).wanted_hosts) == ("b-1", "b-0=gone b-1=n2")
+    assert (list_hosts(settle(root)), list_primaries(settle(root))) == (["n1", "n2"], ["b-1"])
+
+
+@pytest.mark.parametrize(("storage", "wanted"), [("", "b-1"), (STORAGE, "b-0 b-1")])
+def test_failed_container_stays_listed_only_with_storage(storage: str, wanted: str):
+    root = settle(build("b-0 b-1", meta=storage))
+    start = root.find("status/node_state[@uname='n1']//lrm_resource[@id='b-podman-0']/lrm_rsc_op[@operation='start']")
+    start.attrib.update({"rc-code": "1", "transition-magic": f"0:1;{start.get('transition-key')}"})
+    assert plan(root).wanted == wanted
+
+
+def test_renaming_a_bundle_overrides_its_list():
+    before, after = build("b-0 b-1"), build("b-0 b-1")
+    assert not find_overridden(before, after)
+    after.find(".//bundle").set("id", "c")
+    assert [record.key.name for record in find_overridden(before, after)] == [f"{PREFIX}db"]

@@ -25,6 +25,7 @@ from hashell.stack.pengine.enums import Act, QuorumPolicy, Rel, Role, Variant
 from hashell.stack.pengine.replica_lists import (
     find_fixed_hosts,
     find_healthy_node,
+    find_host,
     find_list,
     find_primary,
     has_holds,
@@ -72,6 +73,11 @@ def _runs_pacemaker(node: Node) -> bool:
     return is_joined and not node.is_pacemaker_remote() and VERSION_ATTRIBUTE not in node.attrs
 
 
+def _lacks_host(node: Node) -> bool:
+    """Return whether a guest or bundle node cannot run. The scheduler assigns an instance to it nevertheless."""
+    return (launcher := node.guest_launcher()) is not None and launcher.next_node is None
+
+
 def _list_actions(resource: Resource) -> list[Action]:
     """Return the actions of a resource's primitives that are part of the transition."""
     actions = (action for leaf in resource.leaves() for action in leaf.actions)
@@ -112,7 +118,7 @@ class _Replicas:
 
     def plan(self, *, may_change: bool) -> ListPlan:
         clone, primary = self._clone, self._primary
-        assigned = tuple(node.name for node in location_nodes(clone, ASSIGNED))
+        assigned = tuple(node.name for node in location_nodes(clone, ASSIGNED) if not _lacks_host(node))
         needs_commit = all(leaf.needs_fencing for leaf in clone.leaves()) or not self._ws.fencing_enabled
         plan = ListPlan(self._name, self._stored, self._stored, tuple(list_primitives(clone)))
         plan = plan._replace(assigned=assigned, needs_commit=needs_commit, needs_review=_has_action(clone, "promote"))
@@ -164,8 +170,9 @@ class _Replicas:
             return ""
         hosts = read_hosts(self._ws.cib, self._name)
         for replica in bundle.bundle.replicas:
-            if replica.node is not None and (host := replica.container.next_node) is not None:
-                hosts[replica.node.node.name] = host.name
+            node, host = replica.node.node.name if replica.node is not None else "", replica.container.next_node
+            if node and host is not None and not (node in hosts and node in (self._stored or "").split()):
+                hosts[node] = host.name
         return format_hosts(hosts | find_fixed_hosts(self._ws, bundle))
 
     def _choose_former(self, former: str) -> str:
@@ -182,11 +189,11 @@ class _Replicas:
         """
         if self._primary is not None and self._is_primary_staying:
             return location_nodes(self._primary, ACTIVE)[0].name
-        if (node := self._ws.find_node(recorded) if recorded else None) is None:
+        if (host := find_host(self._ws, self._name, recorded) if recorded else None) is None:
             return ""
-        if node.unclean or not node.online or _has_action(self._clone, "promote"):
+        if host.unclean or not host.online or _has_action(self._clone, "promote"):
             return recorded
-        instance = self._instances.get(node)
+        instance = next((each for node, each in self._instances.items() if node.name == recorded), None)
         if instance is None or role_of(instance, True) != Role.PROMOTED or _has_action(instance, "demote", "stop"):
             return ""
         return recorded
@@ -254,8 +261,10 @@ class _Replicas:
         listed = [name for name in scores if name in self._stored.split()]
         elected = [name for name, score in scores.items() if score > 0]
         is_only_candidate = listed == [self._stored] and scores[self._stored] <= 0
+        on_hosts = any(each.meta.get("container-attribute-target") == "host" for each in healthy.values())
+        owners = {name: name for name in scores} | (read_hosts(self._ws.cib, self._name) if on_hosts else {})
         if is_only_candidate and not elected:
-            return f"master-{self._name}", _ELECTED_SCORE, "", self._stored
+            return f"master-{self._name}", _ELECTED_SCORE, "", owners[self._stored]
         if not (listed and elected) or set(listed) & set(elected):
             return ()
-        return f"master-{self._name}", str(scores[elected[0]]), elected[0], listed[0]
+        return f"master-{self._name}", str(scores[elected[0]]), owners[elected[0]], owners[listed[0]]

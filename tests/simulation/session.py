@@ -89,6 +89,8 @@ class Session:
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str]) -> None:
         self._connect("cib")
+        if "last-granted" in values:  # The action has read the real clock, which would make each run different.
+            values = {**values, "last-granted": str(int(self.node.epoch))}
         self._world.ledger.set_ticket(self.node, ticket, **values)
 
     async def cleanup(self, resource: str = "", node: str = "", *_operation: str) -> None:

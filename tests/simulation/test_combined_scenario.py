@@ -89,3 +89,10 @@ def test_a_status_that_contradicts_the_agents_is_noticed(replay):
     for node in cluster.nodes.values():
         node.machine.ends("web")
     assert "web" in compare()
+
+
+def test_a_ticket_grant_records_the_virtual_time(replay):
+    scenario = replay("set nodes=2 site=combined workload=ticket\noperation ticket subject=site-a ticket_verb=grant")
+    node = scenario.cluster.nodes[1]
+    (granted,) = node.processes["cib"].core.document.xpath("status/tickets/*/@last-granted")
+    assert node.epoch - scenario.net.now <= int(granted) <= node.epoch

@@ -181,13 +181,22 @@ class ClusterScenario:
 
     def replay(self, steps: list[Step]) -> None:
         """Start the cluster and run the steps. It recovers before each story and at the end, even without that step."""
+        self.begin_replay()
+        self.finish_replay(steps)
+
+    def begin_replay(self) -> None:
         self.begin()
         self.cluster.seed = self.script.settings.jitter
         self.random.seed(self.script.settings.jitter)
+
+    def replay_steps(self, steps: list[Step]) -> None:
         for step in steps:
             if step.kind == "story":
                 self._ensure_recovered()
             self.perform(step)
+
+    def finish_replay(self, steps: list[Step]) -> None:
+        self.replay_steps(steps)
         self._ensure_recovered()
         self._conclude()
 

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from tests.simulation.scenario_files import build_scenario, read_script
+from tests.simulation.replays import start_cluster
+from tests.simulation.scenario_files import read_script
+from tests.simulation.starts import pytest_runtest_call
+
+__all__ = ["pytest_runtest_call"]
 
 
 @pytest.fixture
@@ -15,8 +19,8 @@ def replay(tmp_path):
         path = tmp_path / "test.scenario"
         path.write_text(text)
         script = read_script(path)
-        scenario = build_scenario(script.settings)
-        scenario.replay(script.steps)
+        scenario = start_cluster(script.settings)
+        scenario.finish_replay(script.steps)
         return scenario
 
     return run

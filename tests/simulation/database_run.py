@@ -3,27 +3,24 @@
 from __future__ import annotations
 
 from hashell.model.replica_list import read_lists
-from tests.simulation.scenario_files import build_scenario, read_script
+from tests.simulation.replays import parse_steps
+from tests.simulation.scenario_files import build_scenario, parse_text
 from tests.simulation.sites import REPLICATED
 
 
 class Run:
     """A cluster with the database, whose primary is on n1."""
 
-    def __init__(self, path, settings):
-        self._path = path
-        self.scenario = build_scenario(self._read(f"set site=combined workload=database token=300 {settings}").settings)
+    def __init__(self, settings):
+        script = parse_text(f"set site=combined workload=database token=300 {settings}", "the test")
+        self.scenario = build_scenario(script.settings)
         self.cluster = self.scenario.cluster
         self.scenario.begin()
         self.perform("operation move subject=database node=n1 wait=20", "operation clear subject=database node=n1")
         assert self.wait_for_primary("n1")
 
-    def _read(self, text):
-        self._path.write_text(text)
-        return read_script(self._path)
-
     def perform(self, *lines):
-        for step in self._read("\n".join([str(self.scenario.script).splitlines()[0], *lines])).steps:
+        for step in parse_steps(self.scenario, "\n".join(lines)):
             self.scenario.perform(step)
 
     def wait_for_primary(self, name, seconds=60.0):

@@ -8,6 +8,7 @@ from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.dropout_cases import NOTIFIED, THREE
 from tests.simulation.sites import DATABASE, pairs
 from tests.simulation.stalls import Stalls
+from tests.simulation.starts import shared_start
 
 ROLES = ("dc", "other")
 #: `a` runs on another node than `b`, the primary's address, but must restart with it.
@@ -18,6 +19,7 @@ DEPENDENT = replace(
 )
 
 
+@shared_start
 def start(site=DATABASE, layout=THREE, token_ms=300, seed=0, **options):
     stalls = Stalls(ClusterScenario(seed, site=site, layout=layout), token_ms)
     if options:

@@ -9,6 +9,7 @@ from hashell.operations import deletions
 from hashell.operations.commit import Commit
 from hashell.why import advice
 from tests.simulation.judge import Violation
+from tests.simulation.replays import finish_script, start_script
 from tests.simulation.script import EXPORT_METHODS
 
 PAIR = "set nodes=2 site=combined workload=tied_ip\n"
@@ -20,6 +21,8 @@ fault broken_replication node=n2 wait=20
 fault dead_host node=n1
 serve
 """
+LOAD = "operation load_export method={} through=n2\nserve"
+EXPORTS = [("pgsql", each) for each in EXPORT_METHODS] + [("drbd", each) for each in ("replace", "restore", "cibadmin")]
 
 
 def list_excused(scenario):
@@ -60,16 +63,18 @@ def test_a_deletion_right_after_a_refresh_stops_the_resource(replay, monkeypatch
         replay(text)
 
 
-@pytest.mark.parametrize(
-    ("agent", "method"),
-    [*(("pgsql", each) for each in EXPORT_METHODS), *(("drbd", each) for each in ("replace", "restore", "cibadmin"))],
-)
-def test_an_export_that_overwrites_the_data_records_is_noticed(replay, monkeypatch, agent, method):
-    text = OUTDATED.format(agent) + f"operation load_export method={method} through=n2\nserve"
-    assert replay(text).cluster.judge.coverage["writes"]
+@pytest.mark.parametrize(("agent", "method"), EXPORTS)
+def test_an_export_keeps_the_data_records(agent, method):
+    scenario = start_script(OUTDATED.format(agent))
+    assert finish_script(scenario, LOAD.format(method)).cluster.judge.coverage["writes"]
+
+
+@pytest.mark.parametrize(("agent", "method"), EXPORTS)
+def test_an_export_that_overwrites_the_data_records_is_noticed(monkeypatch, agent, method):
+    scenario = start_script(OUTDATED.format(agent))
     monkeypatch.setattr(record_merge, "may_differ", lambda *_: False)
     with pytest.raises(Violation, match=r"^seed 0: n2 is promoted without"):
-        replay(text)
+        finish_script(scenario, LOAD.format(method))
 
 
 def test_advice_that_deletes_the_drbd_ban_is_noticed(replay, monkeypatch):

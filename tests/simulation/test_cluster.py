@@ -40,6 +40,7 @@ from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.network import RingNetwork
 from tests.simulation.node import Node
 from tests.simulation.scenario_files import build_scenario
+from tests.simulation.starts import shared_start
 
 ONE = os.environ.get("HASHELL_SEED")
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "0"))
@@ -117,12 +118,17 @@ def test_different_seeds_give_different_runs_with_faults() -> None:
     assert all(sorts) and set.union(*sorts) == {"TROUBLE", "STORY"}
 
 
+@shared_start
+def start(seed: int) -> ClusterScenario:
+    scenario = ClusterScenario(seed, rounds=0)
+    scenario.run()
+    return scenario
+
+
 @pytest.fixture(scope="module")
 def calm() -> ClusterScenario:
     """Return a running cluster without faults. Tests must not change state that later tests check."""
-    scenario = ClusterScenario(2, rounds=0)
-    scenario.run()
-    return scenario
+    return start(2)
 
 
 def test_healthy_cluster_moves_no_resource(calm: ClusterScenario) -> None:
@@ -143,8 +149,7 @@ def test_recovery_phase_undoes_a_delayed_standby(calm: ClusterScenario) -> None:
 @pytest.mark.parametrize("number", [1, 2, 3])
 def test_attributes_are_rewritten_during_a_shutdown(number: int) -> None:
     """The schedulers hang, so that the shutdown lasts. One node is the writer."""
-    calm = ClusterScenario(2, rounds=0)
-    calm.run()
+    calm = start(2)
     cluster, node = calm.cluster, calm.cluster.nodes[number]
     cluster.update_attribute(node, node, "site", "east")
     for each in cluster.nodes.values():
@@ -187,8 +192,7 @@ def test_attributes_survive_a_simultaneous_crash_of_attrd_and_the_cib_manager(
 
 
 def test_an_attribute_set_before_the_first_join_outlives_its_manager() -> None:
-    calm = ClusterScenario(1, rounds=0)
-    calm.run()
+    calm = start(1)
     cluster, node = calm.cluster, calm.cluster.nodes[2]
     cluster.judge.touch(*calm.net.members)
     for each in cluster.nodes.values():
@@ -219,8 +223,7 @@ def _has_old(cluster: Cluster) -> bool:
 
 
 def test_virtual_ip_fails_over_before_the_fence_device_responds() -> None:
-    scenario = ClusterScenario(6, rounds=0)
-    scenario.run()
+    scenario = start(6)
     scenario.net.run(5.0)  # standing orders are made in quiet times
     nodes, lost_at = scenario.cluster.nodes.values(), scenario.net.now
     holder = next(node for node in nodes if "vip" in node.machine.active)
@@ -232,8 +235,7 @@ def test_virtual_ip_fails_over_before_the_fence_device_responds() -> None:
 
 
 def test_last_node_transmits_once_no_quorum_policy_is_ignore() -> None:
-    scenario = ClusterScenario(6, rounds=0)
-    scenario.run()
+    scenario = start(6)
     cluster, (last, *others) = scenario.cluster, scenario.cluster.nodes.values()
     cluster.judge.touch(*scenario.net.members)
     for node in others:
@@ -247,8 +249,7 @@ def test_last_node_transmits_once_no_quorum_policy_is_ignore() -> None:
 @pytest.mark.parametrize("late", [4.0, 45.0])
 def test_node_that_rejoined_before_its_reboot_is_reported_keeps_running(late: float) -> None:
     """A slow second power switch causes this. Exiting on the report would cause an endless fencing loop."""
-    scenario = ClusterScenario(6, rounds=0)
-    scenario.run()
+    scenario = start(6)
     cluster, net = scenario.cluster, scenario.net
     (victim,) = (node for node in cluster.nodes.values() if "a" in node.machine.active)
     cluster.judge.touch(victim.id)
@@ -263,8 +264,7 @@ def test_node_that_rejoined_before_its_reboot_is_reported_keeps_running(late: fl
 
 def reboot_before_result(*, at_once: bool = False) -> tuple[ClusterScenario, Node, Node]:
     """Return the DC and a manually rebooted node that runs `a` again before the device has answered."""
-    scenario = ClusterScenario(1, rounds=0)
-    scenario.run()
+    scenario = start(1)
     cluster, net = scenario.cluster, scenario.net
     dc, victim, other = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
     cluster.judge.touch(*net.members)
@@ -302,8 +302,7 @@ def test_late_reboot_result_does_not_confirm_fencing_for_a_later_fault(trouble: 
 
 
 def test_fencing_counts_although_the_targets_fencer_restarted_meanwhile() -> None:
-    scenario = ClusterScenario(1, rounds=0)
-    scenario.run()
+    scenario = start(1)
     cluster, net = scenario.cluster, scenario.net
     _, victim, other = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
     cluster.judge.touch(victim.id)
@@ -326,8 +325,7 @@ def test_node_that_reboots_before_the_ring_notices_is_not_recorded_as_fenced() -
 
 def test_a_node_that_was_frozen_beyond_the_tolerance_is_fenced_once() -> None:
     """The node returns long before the device acts, and no resource must wait for a second fencing."""
-    scenario = ClusterScenario(3, rounds=0)
-    scenario.run()
+    scenario = start(3)
     cluster = scenario.cluster
     victim = next(node for node in cluster.nodes.values() if not node.processes["crmd"].core.ctx.is_dc)
     cluster.power.delay = 14.0
@@ -343,8 +341,7 @@ def test_member_without_a_controller_keeps_its_resources_unless_it_was_lost(lost
 
     Whether that stop waits for the fencing depends on the order of the nodes' states, as it does with Pacemaker.
     """
-    scenario = ClusterScenario(6, rounds=0)
-    scenario.run()
+    scenario = start(6)
     cluster, net, name = scenario.cluster, scenario.net, "vip" if lost else "a"
     holder = next(node for node in cluster.nodes.values() if name in node.machine.active)
     other = next(node for node in cluster.nodes.values() if node is not holder)

@@ -9,6 +9,7 @@ from tests.simulation.cluster import Layout
 from tests.simulation.cluster_scenario import PAIR, WITH_REMOTE, WITH_VOTER, ClusterScenario
 from tests.simulation.disk import FULL
 from tests.simulation.forks import Fork
+from tests.simulation.starts import shared_start
 
 THREE = Layout(3)
 MERGES = ("revocation_during_isolation", "isolation_after_reboot", "edits_without_quorum")
@@ -16,6 +17,7 @@ MERGES += ("reboots_beside_ticket_holder", "reboots_after_revocation")
 POWER_CUTS = ("power_cut_with_slow_disks", "power_cut_with_full_disks", "edits_on_node_that_missed_a_write")
 
 
+@shared_start
 def start(layout: Layout) -> ClusterScenario:
     scenario = ClusterScenario(1, rounds=0, drift=0.0, layout=layout)
     scenario.begin()

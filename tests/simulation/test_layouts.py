@@ -20,8 +20,10 @@ from tests.simulation.cluster_scenario import (
 from tests.simulation.forks import Fork
 from tests.simulation.node import Node
 from tests.simulation.sites import JOB
+from tests.simulation.starts import shared_start
 
 
+@shared_start
 def start(layout: Layout) -> ClusterScenario:
     scenario = ClusterScenario(1, rounds=0, drift=0.0, layout=layout)
     scenario.cluster.slow = 0.0

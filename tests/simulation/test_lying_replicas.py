@@ -10,20 +10,18 @@ from hashell.stack.pengine.graph.replica_plans import _Replicas
 from tests.simulation.cluster import Violation
 from tests.simulation.database_run import Run
 from tests.simulation.sites import REPLICATED
+from tests.simulation.starts import shared_start
 
 FAULTS = ["broken_replication", "paused_replica"]
 SWITCHOVERS = ["operation standby subject=n1", "operation move subject=database node=n2", "fault orderly_stop node=n1"]
 
 
-@pytest.fixture
-def start(tmp_path):
-    def start(layout="nodes=2"):
-        run = Run(tmp_path / "test.scenario", f"{layout} replication=redis")
-        run.perform("recover")  # ends the waivers of the first move
-        run.cluster.net.run(25.0)  # the start grace has ended
-        return run
-
-    return start
+@shared_start
+def start(layout="nodes=2"):
+    run = Run(f"{layout} replication=redis")
+    run.perform("recover")  # ends the waivers of the first move
+    run.cluster.net.run(25.0)  # the start grace has ended
+    return run
 
 
 def switch_over_after(run, fault, switchover=SWITCHOVERS[0], seconds=1):
@@ -35,7 +33,7 @@ def crash_after(run, fault):
 
 
 @pytest.mark.parametrize("switchover", SWITCHOVERS)
-def test_a_switchover_to_a_healthy_standby_succeeds(start, switchover):
+def test_a_switchover_to_a_healthy_standby_succeeds(switchover):
     run = start()
     run.perform(f"{switchover} wait=0")
     assert run.wait_for_primary("n2", 30.0)
@@ -45,7 +43,7 @@ def test_a_switchover_to_a_healthy_standby_succeeds(start, switchover):
     ("fault", "switchover", "seconds"),
     [*((FAULTS[0], each, 1) for each in SWITCHOVERS), (FAULTS[1], SWITCHOVERS[0], 1), (FAULTS[0], SWITCHOVERS[1], 20)],
 )
-def test_a_switchover_does_not_promote_a_standby_that_lacks_writes(start, fault, switchover, seconds):
+def test_a_switchover_does_not_promote_a_standby_that_lacks_writes(fault, switchover, seconds):
     run = start()
     switch_over_after(run, fault, switchover, seconds)
     assert run.read_list("n2") == "n1" and not run.cluster.nodes[2].machine.replica.primary
@@ -53,7 +51,7 @@ def test_a_switchover_does_not_promote_a_standby_that_lacks_writes(start, fault,
     assert run.read_list("n2") == "n1 n2" and run.cluster.writer.is_served
 
 
-def test_without_the_check_of_the_demotion_that_switchover_loses_writes(start, monkeypatch):
+def test_without_the_check_of_the_demotion_that_switchover_loses_writes(monkeypatch):
     run = start()
     monkeypatch.setitem(PROFILES, "redis", PROFILES["redis"]._replace(final_query=None))
     with pytest.raises(Violation, match="acknowledged writes"):
@@ -61,7 +59,7 @@ def test_without_the_check_of_the_demotion_that_switchover_loses_writes(start, m
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_a_standby_that_has_missed_writes_for_15_seconds_is_promoted_only_by_force(start, fault):
+def test_a_standby_that_has_missed_writes_for_15_seconds_is_promoted_only_by_force(fault):
     run = start()
     crash_after(run, fault)
     assert not run.cluster.writer.is_served
@@ -70,7 +68,7 @@ def test_a_standby_that_has_missed_writes_for_15_seconds_is_promoted_only_by_for
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_without_the_verdict_that_standby_loses_writes(start, monkeypatch, fault):
+def test_without_the_verdict_that_standby_loses_writes(monkeypatch, fault):
     run = start()
     monkeypatch.setattr(_Replicas, "_read_verdicts", lambda *_: [])
     monkeypatch.setattr(ReplicaKeeper, "apply_verdicts", lambda *_: False)
@@ -81,7 +79,7 @@ def test_without_the_verdict_that_standby_loses_writes(start, monkeypatch, fault
 @pytest.mark.parametrize(
     "fault", ["dead_host node=n1", "frozen_node node=n1 seconds=40", "isolation node=n1 seconds=40"]
 )
-def test_a_fault_of_the_primarys_host_leaves_its_standbys_promotable(start, fault):
+def test_a_fault_of_the_primarys_host_leaves_its_standbys_promotable(fault):
     run = start("nodes=3")
     run.cluster.slow = 0.0
     run.perform(f"fault {fault} wait=0")
@@ -89,14 +87,14 @@ def test_a_fault_of_the_primarys_host_leaves_its_standbys_promotable(start, faul
     assert run.cluster.net.run_until(lambda: any(each.is_writable for each in standbys), 30.0)
 
 
-def test_a_crash_of_the_primarys_server_leaves_its_standby_promotable(start):
+def test_a_crash_of_the_primarys_server_leaves_its_standby_promotable():
     run = start()
     run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
     run.perform(f"fault dead_resource node=n1 resource={REPLICATED} wait=20", "operation standby subject=n1")
     assert run.wait_for_primary("n2")
 
 
-def test_a_verdict_against_a_healthy_standby_is_noticed_at_the_primarys_crash(start, monkeypatch):
+def test_a_verdict_against_a_healthy_standby_is_noticed_at_the_primarys_crash(monkeypatch):
     run = start()
     monkeypatch.setattr(_Replicas, "_read_verdicts", lambda *_: [False])
     run.cluster.change(1)  # starts a transition
@@ -112,7 +110,7 @@ def break_and_repair(run, fault):
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_a_repaired_standby_is_listed_again_without_a_command(start, fault):
+def test_a_repaired_standby_is_listed_again_without_a_command(fault):
     run = start()
     break_and_repair(run, fault)
     assert run.cluster.net.run_until(lambda: run.read_list("n1") == "n1 n2", 20.0)
@@ -120,7 +118,7 @@ def test_a_repaired_standby_is_listed_again_without_a_command(start, fault):
     assert run.wait_for_primary("n2")
 
 
-def test_a_verdict_that_outlasts_the_repair_is_noticed(start, monkeypatch):
+def test_a_verdict_that_outlasts_the_repair_is_noticed(monkeypatch):
     run = start()
     break_and_repair(run, FAULTS[0])
     monkeypatch.setattr(_Replicas, "_read_verdicts", lambda *_: [False])
@@ -136,14 +134,14 @@ def begin_switchover_after_a_cut(run):
 
 
 @pytest.mark.parametrize("fault", ["killed_daemon", "frozen_daemon seconds=6"])
-def test_a_switchover_loses_nothing_if_the_attribute_manager_fails_during_the_comparison(start, fault):
+def test_a_switchover_loses_nothing_if_the_attribute_manager_fails_during_the_comparison(fault):
     run = start()
     begin_switchover_after_a_cut(run)
     run.perform(f"fault {fault} node=n1 daemon=attrd wait=40")
     assert not run.cluster.nodes[2].machine.replica.primary
 
 
-def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribute_manager(start):
+def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribute_manager():
     run = start()
     run.cluster.slow = 0.0
     run.perform("fault broken_replication node=n1 wait=1", "fault killed_daemon node=n2 daemon=attrd wait=0.3")
@@ -151,7 +149,7 @@ def test_a_switchover_loses_nothing_just_after_a_restart_of_the_standbys_attribu
     assert not run.cluster.nodes[2].machine.replica.primary
 
 
-def test_a_switchover_loses_nothing_just_after_a_promotion(start):
+def test_a_switchover_loses_nothing_just_after_a_promotion():
     run = start()
     run.cluster.slow = 0.0
     run.perform("operation move subject=database node=n2 wait=0")
@@ -159,7 +157,7 @@ def test_a_switchover_loses_nothing_just_after_a_promotion(start):
     run.perform("fault broken_replication node=n2 wait=0", "operation standby subject=n2 wait=40")
 
 
-def test_a_switchover_loses_nothing_if_the_dc_is_lost_during_the_comparison(start):
+def test_a_switchover_loses_nothing_if_the_dc_is_lost_during_the_comparison():
     run = start("nodes=3")
     assert run.cluster.controllers([3])[0].ctx.is_dc
     begin_switchover_after_a_cut(run)
@@ -167,7 +165,7 @@ def test_a_switchover_loses_nothing_if_the_dc_is_lost_during_the_comparison(star
     run.perform("fault dead_host node=n3 wait=60")
 
 
-def test_a_standby_that_misses_writes_during_a_slow_action_is_not_promoted(start):
+def test_a_standby_that_misses_writes_during_a_slow_action_is_not_promoted():
     run = start()
     for node in run.cluster.nodes.values():
         node.machine.takes["a", "stop"] = 19.0
@@ -177,7 +175,7 @@ def test_a_standby_that_misses_writes_during_a_slow_action_is_not_promoted(start
 
 
 @pytest.mark.parametrize("node", ["n1", "n2"])
-def test_a_healthy_standby_takes_over_although_an_attribute_manager_restarts_after_the_demotion(start, node):
+def test_a_healthy_standby_takes_over_although_an_attribute_manager_restarts_after_the_demotion(node):
     run = start()
     run.cluster.slow = 0.0
     run.perform("fault orderly_stop node=n1 wait=0")

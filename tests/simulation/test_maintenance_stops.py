@@ -14,6 +14,7 @@ from hashell.stack.supervisor import state_machine
 from tests.simulation.combined_scenario import CombinedScenario
 from tests.simulation.daemons import fencer
 from tests.simulation.script import COMBINED, Settings, Step
+from tests.simulation.starts import shared_start
 
 
 class Site:
@@ -58,14 +59,15 @@ class Site:
         assert self.list_holders() == [self.home]
 
 
-@pytest.fixture
-def site():
-    site = Site()
+@shared_start
+def start_in_maintenance(nodes=3, voters=0):
+    site = Site(nodes, voters)
     site.begin_maintenance()
     return site
 
 
-def test_node_that_stops_while_it_is_cut_off_is_reset(site):
+def test_node_that_stops_while_it_is_cut_off_is_reset():
+    site = start_in_maintenance()
     site.net.partition((site.home.id,), tuple(node.id for node in site.peers))
     site.stop(site.home)
     site.end_maintenance(site.peers[0])
@@ -73,7 +75,8 @@ def test_node_that_stops_while_it_is_cut_off_is_reset(site):
     assert len(site.list_holders()) == 1
 
 
-def test_node_that_is_cut_off_as_its_controller_exits_is_reset(site):
+def test_node_that_is_cut_off_as_its_controller_exits_is_reset():
+    site = start_in_maintenance()
     site.stop(site.home, 0)
     assert site.net.run_until(lambda: "crmd" not in site.home.processes, 10)
     site.net.partition((site.home.id,), tuple(node.id for node in site.peers))
@@ -83,7 +86,8 @@ def test_node_that_is_cut_off_as_its_controller_exits_is_reset(site):
     assert len(site.list_holders()) == 1
 
 
-def test_fencer_that_dies_during_the_stop_is_restarted_to_notify_the_peers(site):
+def test_fencer_that_dies_during_the_stop_is_restarted_to_notify_the_peers():
+    site = start_in_maintenance()
     site.stop(site.home, 0)
     assert site.net.run_until(lambda: "crmd" not in site.home.processes, 10)
     site.home.kill("stonithd")
@@ -94,7 +98,8 @@ def test_fencer_that_dies_during_the_stop_is_restarted_to_notify_the_peers(site)
 
 @pytest.mark.parametrize("pause", [0, 20])
 @pytest.mark.parametrize("order", list(permutations(range(3)))[::2])
-def test_whole_cluster_stops_without_a_reset_and_waits_for_the_holder(site, order, pause):
+def test_whole_cluster_stops_without_a_reset_and_waits_for_the_holder(order, pause):
+    site = start_in_maintenance()
     nodes = [site.home, *site.peers]
     for index in order:
         site.stop(nodes[index], pause)
@@ -107,7 +112,8 @@ def test_whole_cluster_stops_without_a_reset_and_waits_for_the_holder(site, orde
     site.assert_left_alone()
 
 
-def test_peer_that_was_down_learns_of_the_stop_from_one_that_has_rebooted(site):
+def test_peer_that_was_down_learns_of_the_stop_from_one_that_has_rebooted():
+    site = start_in_maintenance()
     absent, witness = site.peers
     absent.power_off()
     site.net.run(10)
@@ -122,7 +128,8 @@ def test_peer_that_was_down_learns_of_the_stop_from_one_that_has_rebooted(site):
     site.assert_left_alone()
 
 
-def test_stop_waits_until_a_peer_has_the_withdrawal_on_disk(site):
+def test_stop_waits_until_a_peer_has_the_withdrawal_on_disk():
+    site = start_in_maintenance()
     for node in site.peers:
         node.machine.disk.blocked = []
     site.stop(site.home, 30)
@@ -134,8 +141,7 @@ def test_stop_waits_until_a_peer_has_the_withdrawal_on_disk(site):
 
 @pytest.mark.parametrize("is_noticed", [False, True])
 def test_stop_waits_for_a_crashed_peer_that_could_form_a_quorum_with_the_voter(is_noticed):
-    site = Site(nodes=2, voters=1)
-    site.begin_maintenance()
+    site = start_in_maintenance(nodes=2, voters=1)
     (peer,) = site.peers
     peer.power_off()
     site.net.run(10 * is_noticed)
@@ -153,8 +159,7 @@ def test_host_that_is_slow_to_shut_down_does_not_count_as_reset_for_a_peer_that_
     monkeypatch.setattr(
         fencer, "survey_stop", lambda *args, **more: replace(survey(*args, **more), is_host_stopping=True)
     )
-    site = Site(nodes=2, voters=1)
-    site.begin_maintenance()
+    site = start_in_maintenance(nodes=2, voters=1)
     (peer,) = site.peers
     peer.power_off()
     site.net.run(10)
@@ -167,8 +172,7 @@ def test_host_that_is_slow_to_shut_down_does_not_count_as_reset_for_a_peer_that_
 
 def test_shutdown_attribute_alone_is_no_clean_stop_for_a_peer_that_boots(monkeypatch):
     monkeypatch.setattr(state_machine, "_CHECKING", (*state_machine._CHECKING, "attrd"))  # as if it exits slowly
-    site = Site(nodes=2, voters=1)
-    site.begin_maintenance()
+    site = start_in_maintenance(nodes=2, voters=1)
     (peer,) = site.peers
     peer.power_off()
     site.stop(site.home, 10)
@@ -188,8 +192,7 @@ def reboot_with_slow_controller(site, peer):
 
 
 def test_peer_that_has_not_joined_yet_does_not_take_the_stopped_node_for_idle():
-    site = Site(nodes=2, voters=1)
-    site.begin_maintenance()
+    site = start_in_maintenance(nodes=2, voters=1)
     (peer,) = site.peers
     reboot_with_slow_controller(site, peer)
     site.stop(site.home, 25)
@@ -197,7 +200,8 @@ def test_peer_that_has_not_joined_yet_does_not_take_the_stopped_node_for_idle():
     site.assert_left_alone()
 
 
-def test_dc_does_not_record_the_stop_in_a_cib_without_history(site):
+def test_dc_does_not_record_the_stop_in_a_cib_without_history():
+    site = start_in_maintenance()
     peer, dc = sorted(site.peers, key=lambda node: node.processes["crmd"].core.ctx.is_dc)
     assert dc.processes["crmd"].core.ctx.is_dc
     reboot_with_slow_controller(site, peer)
@@ -216,7 +220,8 @@ def restart_after_maintenance(site, nodes):
     site.end_maintenance(site.home)
 
 
-def test_failover_works_once_every_node_has_returned_from_a_maintenance(site):
+def test_failover_works_once_every_node_has_returned_from_a_maintenance():
+    site = start_in_maintenance()
     absent, witness = site.peers
     restart_after_maintenance(site, [site.home, witness])
     absent.boot()
@@ -228,7 +233,8 @@ def test_failover_works_once_every_node_has_returned_from_a_maintenance(site):
     assert site.list_holders()
 
 
-def test_operator_recovers_a_lost_node_that_a_peer_has_not_met_since_its_maintenance_stop(site):
+def test_operator_recovers_a_lost_node_that_a_peer_has_not_met_since_its_maintenance_stop():
+    site = start_in_maintenance()
     absent, witness = site.peers
     site.stop(site.home)
     absent.power_off()

@@ -6,10 +6,12 @@ import pytest
 
 from tests.simulation.machine import Machine
 from tests.simulation.operations import Operator
+from tests.simulation.replays import finish_script, start_script
 from tests.simulation.sites import GUEST
 
 # The guest starts on n2. Its migration from there takes 2 s, and hands it over after 1 s.
-BEGIN = "set nodes=2 site=combined workload=guest libvirt=yes\noperation standby subject=n2\n"
+SITE = "set nodes=2 site=combined workload=guest libvirt=yes"
+BEGIN = "operation standby subject=n2\n"
 DURING = "fault wait_for event=migrate_to seconds=20 wait=0.5\n"
 HANDED_OVER = "fault wait_for event=handover seconds=20\n"
 MIGRATED = "fault wait_for event=migrated seconds=20 wait=0.01\n"
@@ -19,7 +21,7 @@ TO_N2 = ["migrate_to n1", "migrate_from n2", "stop n1"]
 
 
 @pytest.fixture
-def run(replay, monkeypatch):
+def run(monkeypatch):
     """Return a function that replays steps after `BEGIN`, and returns the guest's actions up to the final rollback."""
     actions, run_agent, roll_back = [], Machine.run, Operator.roll_back
 
@@ -33,11 +35,12 @@ def run(replay, monkeypatch):
         roll_back(operator, node)
 
     def run_steps(steps):
-        replay(BEGIN + steps + END)
+        scenario = start_script(SITE)
+        monkeypatch.setattr(Machine, "run", record)
+        monkeypatch.setattr(Operator, "roll_back", end_recording)
+        finish_script(scenario, BEGIN + steps + END)
         return actions[actions.index("migrate_to n2") : (*actions, "rollback").index("rollback")]
 
-    monkeypatch.setattr(Machine, "run", record)
-    monkeypatch.setattr(Operator, "roll_back", end_recording)
     return run_steps
 
 

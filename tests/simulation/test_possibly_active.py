@@ -16,6 +16,7 @@ from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, PAIR, WITH_REMOT
 from tests.simulation.dropout_cases import THREE
 from tests.simulation.sites import COLD, GUEST, JOB, REMOTE, add_guest
 from tests.simulation.stall_cases import DEPENDENT, ROLES, choose, list_stateful_actions, start
+from tests.simulation.starts import shared_start
 
 NEVER_PROBED = (
     '<rsc_location id="blind" rsc="{}" resource-discovery="never"><rule id="all" score="0">'
@@ -38,6 +39,7 @@ def place(stalls, resource, node):
     stalls.actions.clear()
 
 
+@shared_start
 def begin_migration(role="other", layout=THREE, site=COLD, seconds=3.0, stays=False, **options):
     """Return a cluster, a source and a target. The guest has been on the target before.
 

@@ -13,15 +13,16 @@ from tests.simulation.cluster import Violation
 from tests.simulation.database_run import Run
 from tests.simulation.replicas.plain import SCORE
 from tests.simulation.sites import REPLICATED
+from tests.simulation.starts import shared_start
 
 
-@pytest.fixture
-def start(tmp_path):
-    return lambda settings="nodes=2": Run(tmp_path / "test.scenario", settings)
+@shared_start
+def start(settings="nodes=2"):
+    return Run(settings)
 
 
 @pytest.mark.parametrize("layout", ["nodes=2", "nodes=2 voters=1"])
-def test_a_replica_that_was_stopped_waits_for_the_current_one(start, layout):
+def test_a_replica_that_was_stopped_waits_for_the_current_one(layout):
     run = start(layout)
     run.strand_n2()
     assert not run.wait_for_primary("n2", 30.0) and run.read_list("n2") == "n1"
@@ -33,7 +34,7 @@ def test_a_replica_that_was_stopped_waits_for_the_current_one(start, layout):
 
 
 @pytest.mark.parametrize("layout", ["nodes=2", "nodes=2 voters=1", "nodes=3"])
-def test_a_lost_standby_is_outdated_even_if_it_cannot_be_fenced(start, layout):
+def test_a_lost_standby_is_outdated_even_if_it_cannot_be_fenced(layout):
     run = start(layout)
     run.cluster.power.failing = 1.0
     run.perform("fault dead_host node=n2 wait=40")
@@ -47,14 +48,14 @@ def test_a_lost_standby_is_outdated_even_if_it_cannot_be_fenced(start, layout):
     assert not run.wait_for_primary("n2", 90.0) and run.cluster.holders(REPLICATED) == ["n2"]
 
 
-def test_a_standby_that_returns_during_the_fencing_hold_stays_listed(start):
+def test_a_standby_that_returns_during_the_fencing_hold_stays_listed():
     run = start("nodes=3 dropout-tolerance=20s")
     run.perform("fault frozen_node node=n2 seconds=8 wait=0")
     assert not run.cluster.net.run_until(lambda: run.read_list("n1") != "n1 n2 n3", 30.0)
 
 
 @pytest.mark.parametrize("winner", ["n1", "n2"])
-def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_standby(start, winner):
+def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_standby(winner):
     run = start()
     run.cluster.power.failing = 1.0
     run.perform("fault isolation node=n1 seconds=60 wait=4")
@@ -66,7 +67,7 @@ def test_the_winner_of_a_fence_race_serves_although_the_primary_has_removed_its_
     assert run.read_list("n1") == "n1 n2"
 
 
-def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported(start):
+def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported():
     run = start()
     run.cluster.net.run(5.0)  # the move's constraint is gone
     run.perform("fault dead_host node=n1")
@@ -81,7 +82,7 @@ def test_an_outdated_replica_that_starts_as_a_primary_is_demoted_and_reported(st
     assert not problems_of(build_board(run.read_cib("n1")))
 
 
-def test_an_outdated_primary_is_demoted_when_the_maintenance_of_its_node_ends(start):
+def test_an_outdated_primary_is_demoted_when_the_maintenance_of_its_node_ends():
     run = start()
     run.cluster.net.run(5.0)  # the move's constraint is gone
     run.perform("fault dead_host node=n1")
@@ -99,7 +100,7 @@ def test_an_outdated_primary_is_demoted_when_the_maintenance_of_its_node_ends(st
     assert run.cluster.net.run_until(lambda: run.read_list("n2") == "n1 n2", 60.0) and run.wait_for_primary("n2")
 
 
-def test_a_refreshed_primary_stays_promoted_if_an_older_list_is_restored(start):
+def test_a_refreshed_primary_stays_promoted_if_an_older_list_is_restored():
     """`cibadmin --replace` restores the list of a backup, and a refresh has erased the record of the promotion."""
     run = start()
     run.perform("operation refresh subject=database node=n1 wait=20", "operation standby subject=n2 wait=15")
@@ -123,7 +124,7 @@ def lose_n1_during_the_return_of_n2(run, has_cib_manager):
 
 
 @pytest.mark.parametrize("has_cib_manager", [False, True])
-def test_a_returning_node_waits_again_if_its_peer_is_lost_before_it_has_the_cib(start, has_cib_manager):
+def test_a_returning_node_waits_again_if_its_peer_is_lost_before_it_has_the_cib(has_cib_manager):
     run = start()
     lose_n1_during_the_return_of_n2(run, has_cib_manager)
     assert not run.wait_for_primary("n2", 30.0) and not run.cluster.net.node(2).quorate
@@ -131,7 +132,7 @@ def test_a_returning_node_waits_again_if_its_peer_is_lost_before_it_has_the_cib(
     assert run.wait_for_primary("n1")
 
 
-def test_an_operator_can_end_that_wait(start):
+def test_an_operator_can_end_that_wait():
     run = start()
     lose_n1_during_the_return_of_n2(run, has_cib_manager=True)
     net = run.cluster.net
@@ -140,7 +141,7 @@ def test_an_operator_can_end_that_wait(start):
     assert net.run_until(lambda: net.node(2).quorate, 1.0)
 
 
-def test_without_the_list_that_replica_loses_writes(start, monkeypatch):
+def test_without_the_list_that_replica_loses_writes(monkeypatch):
     run = start()
     monkeypatch.setattr("hashell.stack.pengine.assign.promotable.is_outdated", lambda *_: False)
     monkeypatch.setattr(ReplicaKeeper, "delay", lambda *_: False)
@@ -149,28 +150,28 @@ def test_without_the_list_that_replica_loses_writes(start, monkeypatch):
         run.wait_for_primary("n2")
 
 
-def test_the_meta_attribute_turns_the_list_off(start):
+def test_the_meta_attribute_turns_the_list_off():
     run = start("nodes=2 meta.track-replicas=false")
     run.strand_n2()
     assert run.wait_for_primary("n2") and run.read_list("n2") is None
 
 
 @pytest.mark.parametrize("agent", ["", "replication=pgsql"])
-def test_a_forced_promotion_overrides_the_records(start, agent):
+def test_a_forced_promotion_overrides_the_records(agent):
     run = start(f"nodes=2 {agent}")
     run.strand_n2()
     run.perform("operation force-promote subject=database node=n2 through=n2")
     assert run.wait_for_primary("n2")
 
 
-def test_a_replica_that_cannot_follow_the_primary_is_not_listed(start):
+def test_a_replica_that_cannot_follow_the_primary_is_not_listed():
     run = start()
     run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
     run.perform("operation online subject=n2 wait=30")
     assert run.read_list("n1") == "n1"
 
 
-def test_a_replica_is_not_listed_if_its_check_turns_its_score_negative(start):
+def test_a_replica_is_not_listed_if_its_check_turns_its_score_negative():
     """PAF can score a diverged standby as current for one monitor interval."""
     run = start()
     run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
@@ -180,7 +181,7 @@ def test_a_replica_is_not_listed_if_its_check_turns_its_score_negative(start):
     assert not run.cluster.net.run_until(lambda: run.read_list("n1") != "n1", 30.0)
 
 
-def test_pgsql_decides_itself_about_a_running_standby_with_a_negative_score(start):
+def test_pgsql_decides_itself_about_a_running_standby_with_a_negative_score():
     run = start("nodes=2 replication=pgsql")
     run.perform("operation standby subject=n2 wait=15", "fault broken_replication node=n2")
     run.perform("operation online subject=n2 wait=30")
@@ -189,7 +190,7 @@ def test_pgsql_decides_itself_about_a_running_standby_with_a_negative_score(star
     assert not run.wait_for_primary("n2")
 
 
-def test_a_replica_that_starts_beside_a_dead_primary_is_not_listed(start):
+def test_a_replica_that_starts_beside_a_dead_primary_is_not_listed():
     run = start()
     run.perform("operation standby subject=n2 wait=15")
     machine = run.cluster.nodes[1].machine
@@ -198,21 +199,21 @@ def test_a_replica_that_starts_beside_a_dead_primary_is_not_listed(start):
     assert run.read_list("n2") == "n1"
 
 
-def test_the_standby_stays_listed_if_the_whole_database_stops(start):
+def test_the_standby_stays_listed_if_the_whole_database_stops():
     run = start()
     run.perform("operation stop subject=database wait=20", "fault dead_host node=n1 wait=15")
     run.perform("operation start subject=database through=n2")
     assert run.wait_for_primary("n2")
 
 
-def test_the_old_primary_takes_over_if_the_target_of_a_switchover_dies_during_its_promotion(start):
+def test_the_old_primary_takes_over_if_the_target_of_a_switchover_dies_during_its_promotion():
     run = start()
     run.perform("operation move subject=database node=n2 wait=0", "fault wait_for event=promote wait=0")
     run.perform("fault dead_host node=n2")
     assert run.wait_for_primary("n1")
 
 
-def test_the_list_is_void_after_a_dc_that_does_not_maintain_it(start):
+def test_the_list_is_void_after_a_dc_that_does_not_maintain_it():
     run = start()
     run.perform("operation standby subject=n2 wait=15")
     run.cluster.judge.touch(1, 2)
@@ -226,7 +227,7 @@ def test_the_list_is_void_after_a_dc_that_does_not_maintain_it(start):
     assert run.wait_for_primary("n1") and run.read_list("n1") == "n1"
 
 
-def test_the_last_survivor_starts_alone_with_the_voter_and_keeps_its_commit(start):
+def test_the_last_survivor_starts_alone_with_the_voter_and_keeps_its_commit():
     run = start("nodes=2 voters=1")
     run.perform("fault dead_host node=n2 wait=20")
     write = run.cluster.ledger.commit(run.cluster.nodes[1])
@@ -237,7 +238,7 @@ def test_the_last_survivor_starts_alone_with_the_voter_and_keeps_its_commit(star
     assert run.wait_for_primary("n1", 90.0) and run.read_cib("n1").find(write.xpath) is not None
 
 
-def test_a_commit_of_one_node_waits_for_the_voters_disk(start):
+def test_a_commit_of_one_node_waits_for_the_voters_disk():
     run = start("nodes=2 voters=1")
     disk = run.cluster.voters[3].machine.disk
     disk.blocked = []
@@ -248,7 +249,7 @@ def test_a_commit_of_one_node_waits_for_the_voters_disk(start):
     assert run.cluster.net.run_until(lambda: write.is_acknowledged, 5.0)
 
 
-def test_a_promotion_waits_for_the_survivors_disk_and_reports_that(start):
+def test_a_promotion_waits_for_the_survivors_disk_and_reports_that():
     run = start()
     run.perform("fault hung_disk node=n2 wait=0", "fault dead_host node=n1")
     assert not run.wait_for_primary("n2", 45.0) and not run.cluster.faults[FaultId.REPLICA_LIST].is_over
@@ -257,13 +258,13 @@ def test_a_promotion_waits_for_the_survivors_disk_and_reports_that(start):
 
 
 @pytest.mark.parametrize("layout", ["nodes=2", "nodes=2 voters=1"])
-def test_a_hung_disk_on_the_old_primary_does_not_block_a_switchover(start, layout):
+def test_a_hung_disk_on_the_old_primary_does_not_block_a_switchover(layout):
     run = start(layout)
     run.perform("fault hung_disk node=n1 wait=0", "operation standby subject=n1 through=n2")
     assert run.wait_for_primary("n2", 20.0)
 
 
-def test_an_isolated_pgsql_primary_does_not_write_alone_however_long_fencing_takes(start):
+def test_an_isolated_pgsql_primary_does_not_write_alone_however_long_fencing_takes():
     run = start("nodes=2 replication=pgsql")
     run.cluster.power.failing = 1.0
     run.perform("fault isolation node=n1 seconds=200 wait=1")

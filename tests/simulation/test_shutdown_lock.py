@@ -6,8 +6,10 @@ import pytest
 
 from tests.simulation.combined_scenario import CombinedScenario
 from tests.simulation.script import Settings
+from tests.simulation.starts import shared_start
 
 
+@shared_start
 def stop_holder(is_dc, **options):
     """Return a run, and the node on which the service ran before that node was stopped."""
     named = tuple((name.replace("_", "-"), value) for name, value in options.items())

@@ -13,6 +13,7 @@ from tests.simulation.cluster_scenario import PAIR, WITH_VOTER
 from tests.simulation.dropout_cases import THREE
 from tests.simulation.sites import COLD, pairs
 from tests.simulation.stall_cases import choose, start
+from tests.simulation.starts import shared_start
 from tests.simulation.waivers import Check
 
 
@@ -30,6 +31,7 @@ def stop(stalls, *nodes):
     stalls.measure(lambda: not any(node.up for node in nodes))
 
 
+@shared_start
 def start_with_one_node(layout):
     """Return a cluster, the DC that runs all its resources, and a stopped node."""
     stalls, dc, other = start_cluster(layout)

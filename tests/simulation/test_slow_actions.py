@@ -15,6 +15,7 @@ from tests.simulation.cluster_scenario import FIRST_GUEST_SEED, PAIR, WITH_REMOT
 from tests.simulation.dropout_cases import NOTIFIED, THREE
 from tests.simulation.sites import COLD, GUEST, JOB, REPLICATED, add_guest, pairs
 from tests.simulation.stall_cases import ROLES, choose, start
+from tests.simulation.starts import shared_start
 
 SLOW = 90.0
 #: Seconds for the detection of a loss, the fencing hold, the fencing and the starts.
@@ -22,6 +23,7 @@ PROMPT = 20.0
 ORDERED = replace(COLD, constraints='<rsc_order id="client" first="b" then="a"/>')
 
 
+@shared_start
 def start_with_long_timeouts(site, layout=THREE, timeout="300s", **options):
     """Return a cluster with long timeouts, whose fenced nodes stay off."""
     stalls = start(site, layout, **options)

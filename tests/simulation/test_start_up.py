@@ -9,17 +9,19 @@ from hashell.stack.wire.cib.messages import command
 from tests.simulation.cluster import FIRST_SLOW_START_SEED, Cluster
 from tests.simulation.cluster_scenario import ClusterScenario, origin
 from tests.simulation.consistency import MARK
+from tests.simulation.starts import shared_start
 
 
-@pytest.fixture
-def calm() -> ClusterScenario:
+@shared_start
+def start() -> ClusterScenario:
     scenario = ClusterScenario(1, rounds=0)
     scenario.run()
     return scenario
 
 
 @pytest.mark.parametrize(("slow", "seconds"), [("cib", 1.0), ("executor", 1.0), ("group", 8.0), ("resources", 8.0)])
-def test_a_controller_joins_after_changes_during_its_start_up(calm: ClusterScenario, slow: str, seconds: float) -> None:
+def test_a_controller_joins_after_changes_during_its_start_up(slow: str, seconds: float) -> None:
+    calm = start()
     cluster = calm.cluster
     cluster.start_up_time = lambda daemon, step: seconds if (daemon, step) == ("crmd", slow) else 0.0
     node = next(node for node in cluster.nodes.values() if not node.processes["crmd"].core.ctx.is_dc)
@@ -35,7 +37,8 @@ def test_a_controller_joins_after_changes_during_its_start_up(calm: ClusterScena
     assert node.processes["crmd"] is restarted
 
 
-def test_attrd_recovers_its_values_from_a_cib_that_synchronizes_late(calm: ClusterScenario) -> None:
+def test_attrd_recovers_its_values_from_a_cib_that_synchronizes_late() -> None:
+    calm = start()
     cluster, node = calm.cluster, calm.cluster.nodes[2]
     cluster.update_attribute(node, node, MARK, "kept")
     calm.net.run(1.0)
@@ -49,7 +52,8 @@ def test_attrd_recovers_its_values_from_a_cib_that_synchronizes_late(calm: Clust
 
 
 @pytest.mark.parametrize("number", [1, 2, 3])
-def test_attributes_deleted_while_the_controller_was_down_are_rewritten(calm: ClusterScenario, number: int) -> None:
+def test_attributes_deleted_while_the_controller_was_down_are_rewritten(number: int) -> None:
+    calm = start()
     cluster, node = calm.cluster, calm.cluster.nodes[number]
     cluster.update_attribute(node, node, MARK, "kept")
     calm.net.run(1.0)

@@ -9,21 +9,19 @@ from hashell.model.cib.document import copy_tree
 from hashell.model.replica_list import read_former_list, read_primaries
 from tests.simulation.database_run import Run
 from tests.simulation.sites import REPLICATED
+from tests.simulation.starts import shared_start
 
 LAYOUTS = ["nodes=2", "nodes=2 voters=1", "nodes=3"]
 _PREFERENCE = '<rsc_location id="prefer" rsc="database" role="Promoted" node="n2" score="INFINITY"/>'
 
 
-@pytest.fixture
-def start(tmp_path):
-    def start(settings):
-        run = Run(tmp_path / "test.scenario", settings)
-        run.cluster.configure(1, "crm_config", '<nvpair id="options-start_failure_is_fatal" value="true"/>')
-        run.cluster.net.run(5.0)
-        run.cluster.judge.touch(*run.cluster.hosts)
-        return run
-
-    return start
+@shared_start
+def start(settings):
+    run = Run(settings)
+    run.cluster.configure(1, "crm_config", '<nvpair id="options-start_failure_is_fatal" value="true"/>')
+    run.cluster.net.run(5.0)
+    run.cluster.judge.touch(*run.cluster.hosts)
+    return run
 
 
 def prefer_n2(run):
@@ -46,7 +44,7 @@ def lose_primary_after_standby(run, fault):
 
 @pytest.mark.parametrize("fault", ["full_disk", "hung_disk"])
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_the_standby_catches_up_first_if_the_primary_returns_with_an_older_list(start, layout, fault):
+def test_the_standby_catches_up_first_if_the_primary_returns_with_an_older_list(layout, fault):
     run = start(layout)
     lose_primary_after_standby(run, fault)
     run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
@@ -55,7 +53,7 @@ def test_the_standby_catches_up_first_if_the_primary_returns_with_an_older_list(
 
 @pytest.mark.parametrize("fault", ["full_disk", "hung_disk"])
 @pytest.mark.parametrize("layout", LAYOUTS[1:])
-def test_the_third_host_knows_what_the_primary_could_not_store(start, layout, fault):
+def test_the_third_host_knows_what_the_primary_could_not_store(layout, fault):
     run = start(layout)
     lose_primary_after_standby(run, fault)
     run.perform("fault repaired_host node=n2 wait=0", "fault repaired_host node=n3 wait=0")
@@ -64,7 +62,7 @@ def test_the_third_host_knows_what_the_primary_could_not_store(start, layout, fa
     assert run.wait_for_primary("n2", 90.0)
 
 
-def test_the_voter_excludes_a_standby_that_was_only_cut_off(start):
+def test_the_voter_excludes_a_standby_that_was_only_cut_off():
     run = start("nodes=2 voters=1")
     run.cluster.power.failing = 1.0
     run.perform("fault full_disk node=n1 wait=1", "fault isolation node=n2 seconds=45 wait=40")
@@ -75,7 +73,7 @@ def test_the_voter_excludes_a_standby_that_was_only_cut_off(start):
     assert run.wait_for_primary("n1", 90.0)
 
 
-def test_a_returned_primary_that_cannot_start_needs_a_forced_promotion(start):
+def test_a_returned_primary_that_cannot_start_needs_a_forced_promotion():
     run = start("nodes=2")
     lose_primary_after_standby(run, "full_disk")
     run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
@@ -86,7 +84,7 @@ def test_a_returned_primary_that_cannot_start_needs_a_forced_promotion(start):
 
 
 @pytest.mark.parametrize("layout", LAYOUTS[1:])
-def test_a_standby_takes_over_if_the_primary_stays_off_after_a_power_loss_of_all_nodes(start, layout):
+def test_a_standby_takes_over_if_the_primary_stays_off_after_a_power_loss_of_all_nodes(layout):
     run = start(layout)
     for host in run.cluster.hosts.values():
         host.power_off()
@@ -94,7 +92,7 @@ def test_a_standby_takes_over_if_the_primary_stays_off_after_a_power_loss_of_all
     assert run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 90.0)
 
 
-def test_a_standby_stays_current_over_a_restart_that_follows_an_orderly_stop(start):
+def test_a_standby_stays_current_over_a_restart_that_follows_an_orderly_stop():
     run = start("nodes=2")
     assert read_primaries(run.read_cib("n2")) == {REPLICATED: "n1"}
     run.perform("operation stop subject=database wait=20", "operation standby subject=n1 wait=5")
@@ -104,7 +102,7 @@ def test_a_standby_stays_current_over_a_restart_that_follows_an_orderly_stop(sta
     assert run.wait_for_primary("n2")
 
 
-def test_a_refresh_of_the_primary_keeps_its_standby_current(start):
+def test_a_refresh_of_the_primary_keeps_its_standby_current():
     run = start("nodes=2")
     run.perform("operation refresh subject=database node=n1 wait=0")
     assert not run.cluster.net.run_until(lambda: run.read_list("n1") != "n1 n2", 20.0)
@@ -113,7 +111,7 @@ def test_a_refresh_of_the_primary_keeps_its_standby_current(start):
     assert run.wait_for_primary("n2")
 
 
-def test_edits_on_the_loser_of_a_fence_race_do_not_restore_its_list(start):
+def test_edits_on_the_loser_of_a_fence_race_do_not_restore_its_list():
     run = start("nodes=2")
     run.cluster.power.failing = 1.0
     run.perform("fault isolation node=n1 seconds=60 wait=4")
@@ -128,7 +126,7 @@ def test_edits_on_the_loser_of_a_fence_race_do_not_restore_its_list(start):
 
 
 @pytest.mark.parametrize("layout", LAYOUTS[:2])
-def test_the_standby_stays_outdated_if_the_returned_primary_is_lost_before_its_probe(start, layout):
+def test_the_standby_stays_outdated_if_the_returned_primary_is_lost_before_its_probe(layout):
     run = start(layout)
     lose_primary_after_standby(run, "full_disk")
     run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
@@ -143,7 +141,7 @@ def test_the_standby_stays_outdated_if_the_returned_primary_is_lost_before_its_p
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_the_standby_takes_over_from_a_primary_that_has_rebooted_without_being_fenced(start, layout):
+def test_the_standby_takes_over_from_a_primary_that_has_rebooted_without_being_fenced(layout):
     run = start(layout)
     run.cluster.power.failing = 1.0
     run.perform("fault dead_host node=n1 wait=10", "fault repaired_host node=n1 wait=0")
@@ -151,7 +149,7 @@ def test_the_standby_takes_over_from_a_primary_that_has_rebooted_without_being_f
     assert run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 90.0)
 
 
-def test_the_standby_takes_over_from_a_primary_that_has_died_in_maintenance(start):
+def test_the_standby_takes_over_from_a_primary_that_has_died_in_maintenance():
     run = start("nodes=2")
     run.perform(
         "operation maintenance-on subject=cluster wait=5", "fault dead_resource node=n1 resource=replica wait=1"
@@ -161,14 +159,14 @@ def test_the_standby_takes_over_from_a_primary_that_has_died_in_maintenance(star
     assert run.wait_for_primary("n2")
 
 
-def test_the_record_of_a_lost_primary_does_not_cost_it_the_vote(start):
+def test_the_record_of_a_lost_primary_does_not_cost_it_the_vote():
     run = start("nodes=2 voters=1")
     run.perform("operation standby subject=n2 wait=15", "fault dead_host node=n1 wait=1000")
     run.perform("fault dead_host node=n2 wait=2", "fault repaired_host node=n1 wait=0")
     assert run.wait_for_primary("n1", 90.0)
 
 
-def test_a_primary_that_has_written_without_quorum_is_promoted_again(start):
+def test_a_primary_that_has_written_without_quorum_is_promoted_again():
     run = start("nodes=2 voters=1 dropout-tolerance=20s")
     run.cluster.power.failing = 1.0
     run.perform("fault dead_host node=n2 wait=0")
@@ -180,7 +178,7 @@ def test_a_primary_that_has_written_without_quorum_is_promoted_again(start):
     assert not run.wait_for_primary("n2", 60.0) and run.read_list("n2") == "n1"
 
 
-def test_the_standby_takes_over_if_the_cib_of_a_quickly_rebooted_primary_wins_the_merge(start):
+def test_the_standby_takes_over_if_the_cib_of_a_quickly_rebooted_primary_wins_the_merge():
     run = start("nodes=3 dropout-tolerance=20s")
     run.perform("fault dead_host node=n1 wait=0", "fault repaired_host node=n1 wait=0")
     run.cluster.nodes[1].machine.broken[REPLICATED, "start"] = 99
@@ -188,7 +186,7 @@ def test_the_standby_takes_over_if_the_cib_of_a_quickly_rebooted_primary_wins_th
     assert run.cluster.net.run_until(lambda: run.cluster.writer.is_served, 90.0)
 
 
-def test_a_standby_that_was_promoted_by_hand_while_the_cluster_was_down_stays_the_primary(start):
+def test_a_standby_that_was_promoted_by_hand_while_the_cluster_was_down_stays_the_primary():
     run = start("nodes=2")
     run.perform("fault dead_host node=n1 wait=0", "fault dead_host node=n2 wait=2")
     run.perform("fault repaired_host node=n1 wait=0", "fault repaired_host node=n2 wait=0")
@@ -199,7 +197,7 @@ def test_a_standby_that_was_promoted_by_hand_while_the_cluster_was_down_stays_th
     assert not read_former_list(run.read_cib("n2"), REPLICATED)
 
 
-def test_a_standby_that_was_frozen_throughout_is_not_promoted(start):
+def test_a_standby_that_was_frozen_throughout_is_not_promoted():
     run = start("nodes=2 voters=1")
     run.cluster.power.failing = 1.0
     run.perform("fault full_disk node=n1 wait=1", "fault frozen_node node=n2 seconds=80 wait=60")

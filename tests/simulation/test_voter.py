@@ -11,6 +11,7 @@ from hashell.model.cib.version import CibVersion
 from hashell.stack.membership.witness import Witness
 from tests.simulation.database_run import Run
 from tests.simulation.disk import FULL
+from tests.simulation.starts import shared_start
 
 VOTER = 3
 _EDIT = (
@@ -25,8 +26,8 @@ _UNTRACKED = (
 class Pair(Run):
     """Two nodes and a voter."""
 
-    def __init__(self, path, settings=""):
-        super().__init__(path, f"nodes=2 voters=1 {settings}")
+    def __init__(self, settings=""):
+        super().__init__(f"nodes=2 voters=1 {settings}")
         self.net = self.cluster.net
         self.cluster.judge.touch(1, 2, VOTER)
         self.net.run(3.0)
@@ -50,25 +51,25 @@ class Pair(Run):
         self.perform(f"fault repaired_host node={first} wait=0")
 
 
-@pytest.fixture
-def start(tmp_path):
-    return lambda settings="": Pair(tmp_path / "test.scenario", settings)
+@shared_start
+def start(settings=""):
+    return Pair(settings)
 
 
 @pytest.mark.parametrize("replication", ["", "replication=pgsql"])
-def test_the_primary_returns_after_its_standby_has_only_waited(start, replication):
+def test_the_primary_returns_after_its_standby_has_only_waited(replication):
     run = start(replication)
     run.lose_both("n1", "n2", gap=10)
     assert run.wait_for_primary("n1", 150.0)
 
 
-def test_the_standby_is_excluded_once_the_primary_has_run_without_it(start):
+def test_the_standby_is_excluded_once_the_primary_has_run_without_it():
     run = start()
     run.lose_both("n2", "n1")
     assert not run.has_quorum(2)
 
 
-def test_a_departure_excludes_the_node_if_a_promotion_would_need_no_commit(start):
+def test_a_departure_excludes_the_node_if_a_promotion_would_need_no_commit():
     run = start()
     run.commit(1, _UNTRACKED)
     run.lose_both("n1", "n2")
@@ -76,7 +77,7 @@ def test_a_departure_excludes_the_node_if_a_promotion_would_need_no_commit(start
 
 
 @pytest.mark.parametrize("client", ["cibadmin", "crm_attribute"])
-def test_a_later_change_excludes_the_absent_node(start, client):
+def test_a_later_change_excludes_the_absent_node(client):
     run = start()
     run.cluster.power.failing = 1.0
     run.perform("fault dead_host node=n1 wait=5")
@@ -89,7 +90,7 @@ def test_a_later_change_excludes_the_absent_node(start, client):
     assert not run.has_quorum(1)
 
 
-def test_a_commit_outranks_the_idle_increment_of_the_absent_node(start):
+def test_a_commit_outranks_the_idle_increment_of_the_absent_node():
     run = start()
     run.lose_both("n1", "n2")
     assert run.wait_for_primary("n1")
@@ -107,7 +108,7 @@ def commit_beside_failed_disk(run, is_hung=False):
 
 
 @pytest.mark.parametrize("is_hung", [False, True], ids=["full", "hung"])
-def test_a_node_with_a_failed_disk_keeps_quorum_even_if_its_cib_manager_restarts(start, is_hung):
+def test_a_node_with_a_failed_disk_keeps_quorum_even_if_its_cib_manager_restarts(is_hung):
     run = start()
     commit_beside_failed_disk(run, is_hung)
     assert run.net.node(2).quorate
@@ -116,7 +117,7 @@ def test_a_node_with_a_failed_disk_keeps_quorum_even_if_its_cib_manager_restarts
     assert run.read_cib("n2").find(".//nvpair[@id='m-n']") is not None
 
 
-def test_that_node_waits_for_its_peer_after_a_reboot(start):
+def test_that_node_waits_for_its_peer_after_a_reboot():
     run = start()
     commit_beside_failed_disk(run)
     run.perform("fault dead_host node=n2 wait=2", "fault repaired_host node=n2 wait=0")
@@ -134,7 +135,7 @@ def restore_voter_after_n1_ran_alone(run):
     return voter
 
 
-def test_the_running_node_corrects_a_restored_voter(start):
+def test_the_running_node_corrects_a_restored_voter():
     run = start()
     restore_voter_after_n1_ran_alone(run).boot()
     run.net.run(5.0)
@@ -142,7 +143,7 @@ def test_the_running_node_corrects_a_restored_voter(start):
     assert not run.has_quorum(2)
 
 
-def test_a_restored_voter_whose_file_was_deleted_waits_for_both_nodes(start):
+def test_a_restored_voter_whose_file_was_deleted_waits_for_both_nodes():
     """Follow the manual's step for a voter that is restored from a snapshot."""
     run = start()
     voter = restore_voter_after_n1_ran_alone(run)
@@ -156,7 +157,7 @@ def test_a_restored_voter_whose_file_was_deleted_waits_for_both_nodes(start):
 
 
 @pytest.mark.parametrize("older", [1, 2, VOTER])
-def test_no_outdated_node_gets_the_vote_beside_release_1_5(start, monkeypatch, older):
+def test_no_outdated_node_gets_the_vote_beside_release_1_5(monkeypatch, older):
     """That release sends and reads only the first four fields of an announcement."""
     receive = Witness.receive
 
@@ -172,7 +173,7 @@ def test_no_outdated_node_gets_the_vote_beside_release_1_5(start, monkeypatch, o
     assert not run.has_quorum(1)
 
 
-def test_a_node_without_a_cib_gets_no_vote_in_a_cluster_that_never_lost_a_node(start):
+def test_a_node_without_a_cib_gets_no_vote_in_a_cluster_that_never_lost_a_node():
     run = start()
     run.lose_both("n1", "n2")
     run.cluster.nodes[1].power_off()

@@ -8,6 +8,7 @@ import pytest
 
 from tests.simulation.combined_scenario import CombinedScenario
 from tests.simulation.scenario_files import parse_text
+from tests.simulation.starts import shared_start
 from tests.simulation.waivers import Check, Coverage, Waivers
 
 
@@ -33,6 +34,13 @@ def test_an_ended_waiver_excuses_nothing_but_still_reduces_the_coverage(world):
     assert coverage.compute_share(Check.NOT_FENCED) == 0.5
 
 
+@shared_start
+def start(settings):
+    scenario = CombinedScenario(settings)
+    scenario.begin()
+    return scenario
+
+
 @pytest.mark.parametrize(
     ("step", "may_stop", "may_be_fenced"),
     [
@@ -49,8 +57,7 @@ def test_an_ended_waiver_excuses_nothing_but_still_reduces_the_coverage(world):
 )
 def test_a_step_in_a_pair_waives_only_what_it_affects(step, may_stop, may_be_fenced):
     script = parse_text(f"set nodes=2 site=combined workload=free_ip\n{step} wait=20", "")
-    scenario = CombinedScenario(script.settings)
-    scenario.begin()
+    scenario = start(script.settings)
     scenario.perform(script.steps[0])
     granted = scenario.cluster.judge.waivers.granted
     assert {(each.node, each.resource) for each in granted if each.check is Check.KEEPS_RUNNING} == may_stop
@@ -63,8 +70,7 @@ def test_a_step_in_a_pair_waives_only_what_it_affects(step, may_stop, may_be_fen
 def test_the_loss_of_quorum_waives_only_what_the_policy_gives_up(policy, waived):
     faults = "fault dead_host node=n2 wait=20\nfault dead_host node=n3 wait=20\nserve"
     script = parse_text(f"set nodes=3 site=combined workload=free_ip no_quorum_policy={policy}\n{faults}", "")
-    scenario = CombinedScenario(script.settings)
-    scenario.begin()
+    scenario = start(script.settings)
     for step in script.steps:
         scenario.perform(step)
     assert {each.check for each in scenario.cluster.judge.waivers.granted if each.node in ("", "n1")} == waived

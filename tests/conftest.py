@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import gc
 import os
@@ -12,7 +13,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from hashell.system import cloud
-from tests.support import prerequisites, tiers
+from tests.support import forkserver, prerequisites, tiers
 from tests.support.hashellcommand import cib_file, hashell
 from tests.support.tiers import pytest_addoption
 
@@ -20,6 +21,9 @@ __all__ = ["cib_file", "hashell", "pytest_addoption"]
 
 #: These need Chromium, or root and hours, so they run only when named on the command line.
 collect_ignore = ["browser", "lab", "vm"]
+
+#: These directories test the clients of a cluster, so their nodes and shells may come from a fork server.
+FORKING = ("agenttools", "api", "client", "deploy", "health", "operations", "server", "shell", "status", "tui")
 
 #: pytest explains a failed assertion only in test modules and in these.
 MODULES_WITH_ASSERTIONS = (
@@ -102,6 +106,13 @@ def no_cloud(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Hide this host's DMI data, so that tests get the same timing on a cloud instance as elsewhere."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(cloud, "DMI_DIR", tmp_path_factory.mktemp("no-dmi"))
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def forked_programs(request: pytest.FixtureRequest) -> Iterator[None]:
+    is_forking = any(request.path.is_relative_to(tiers.ROOT / name) for name in FORKING)
+    with forkserver.forking() if is_forking else contextlib.nullcontext():
         yield
 
 

@@ -7,7 +7,8 @@ import subprocess
 
 from hashell.model.exit_codes import ExitCode
 from hashell.ra.bundled_agents import AGENTS
-from tests.server.harness import HASHELL, Site
+from tests.server.harness import Site
+from tests.support.forkserver import SHELL, command_for
 
 DATABASE = """
 primitive db ocf:test:Database op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
@@ -24,7 +25,7 @@ def install_database(site: Site) -> None:
 
 
 def run_script(site: Site, script: str) -> subprocess.CompletedProcess[str]:
-    words = [*HASHELL, "-F", "-y", "--output-as=json", "-f", "-"]
+    words = [*command_for(SHELL), "-F", "-y", "--output-as=json", "-f", "-"]
     return subprocess.run(words, env=site.environment, input=script, capture_output=True, text=True)
 
 

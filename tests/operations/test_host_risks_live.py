@@ -72,7 +72,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 def test_script_and_http_are_refused_until_the_risk_is_accepted(
     site: Site, monkeypatch: pytest.MonkeyPatch, risk: str, text: str, program: str, script: str
 ) -> None:
-    monkeypatch.setattr(refusals, "HASHELL", HASHELL)
+    monkeypatch.setattr(refusals, "command_for", lambda _: HASHELL)
     for name, answer in (SAFE | {program: script}).items():
         install(site, f"bin/{name}", answer)
     assert_script_is_refused(site, f"configure\n{text}\ncommit force\n", risk)

@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 from hashell.server.access_tokens import TokenStore, default_token_file
 from hashell.stack.embedded import EmbeddedCluster
+from tests.support.forkserver import SHELL, command_for
 from tests.support.patience import wait_until
 
 HASHELL = (sys.executable, "-m", "hashell.cli")
@@ -139,7 +140,8 @@ class Site:
 
     def shell(self, *words: str) -> str:
         """Run a hashell command, which must succeed, and return its output."""
-        done = subprocess.run([*HASHELL, *words], env=self.environment, input="", capture_output=True, text=True)
+        command = [*command_for(SHELL), *words]
+        done = subprocess.run(command, env=self.environment, input="", capture_output=True, text=True)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 

@@ -53,13 +53,16 @@ class Installation:
 
 
 def unpack(version: str, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a directory with a released package."""
+    """Return a directory with a released package. The tests share it, and thus its bytecode."""
+    directory = tmp_path_factory.getbasetemp() / f"release-{version}"
+    if directory.exists():
+        return directory
     commit = RELEASES[version]
     try:
         archive = subprocess.run(["git", "archive", commit, "hashell"], cwd=REPO, capture_output=True, check=True)
     except (OSError, subprocess.CalledProcessError):
         pytest.skip(f"needs git and commit {commit[:8]}; use a full clone, or run `git fetch --unshallow`")
-    directory = tmp_path_factory.mktemp("release")
+    directory.mkdir()
     subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
     return directory
 

@@ -5,11 +5,16 @@ Its dependencies come from the test environment, whose own hashell is not visibl
 
 from __future__ import annotations
 
+import os
+import shutil
 import subprocess
 import sys
 import sysconfig
 import venv
+from importlib.util import cache_from_source
 from pathlib import Path
+
+from tools.makewheel import REPO
 
 
 def install(wheel: Path, folder: Path) -> Path:
@@ -42,4 +47,16 @@ def install(wheel: Path, folder: Path) -> Path:
     (Path(place) / "dependencies.pth").write_text(
         "".join(f"{path}\n" for path in dict.fromkeys((sysconfig.get_path("purelib"), sysconfig.get_path("platlib"))))
     )
+    reuse_bytecode(Path(place))
     return folder / "bin"
+
+
+def reuse_bytecode(site: Path) -> None:
+    """Give each installed module that equals the checkout's its bytecode, so that every node need not compile it."""
+    for installed in list(site.glob("hashell/**/*.py")):
+        source = REPO / installed.relative_to(site)
+        bytecode, target = Path(cache_from_source(source)), Path(cache_from_source(installed))
+        if bytecode.exists() and source.read_bytes() == installed.read_bytes():
+            target.parent.mkdir(exist_ok=True)
+            shutil.copyfile(bytecode, target)
+            os.utime(installed, ns=(source.stat().st_mtime_ns,) * 2)  # bytecode is valid for one mtime

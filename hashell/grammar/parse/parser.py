@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from functools import lru_cache
 from typing import Any
 
 from lxml import etree
@@ -71,6 +70,9 @@ class ParseResult:
 
 class CrmParser:
     """Parses configure statements. Grammars are built when their statement is first met."""
+
+    def __init__(self) -> None:
+        self._grammars: dict[str, Any] = {}
 
     def parse_text(self, text: str, file: str = "") -> ParseResult:
         """Parse all statements in `text` without applying them, as for load, edit and filter."""
@@ -153,8 +155,6 @@ class CrmParser:
         plain = parse_simple_statement(keyword, [w.text for w in rest])
         if plain is not None:
             return plain
-        from threading import get_ident
-
         import pyparsing as pp
 
         from hashell.grammar.parse.token_parsers import SEP
@@ -162,10 +162,15 @@ class CrmParser:
         texts = [w.text.replace(SEP, "") or '""' for w in rest]
         joined = SEP.join(texts)
         try:
-            element: Elem = _build_grammar(keyword, get_ident()).parse_string(joined)[0]
+            element: Elem = self._grammar(keyword).parse_string(joined)[0]
         except pp.ParseBaseException as error:
             raise HashellError(_convert_syntax_error(keyword, words[0], rest, texts, error)) from None
         return element
+
+    def _grammar(self, keyword: str) -> Any:
+        if keyword not in self._grammars:
+            self._grammars[keyword] = _builders()[keyword]().parse_with_tabs()
+        return self._grammars[keyword]
 
     def _check_id(self, statement: Statement) -> None:
         name = statement.element.get("id")
@@ -290,12 +295,6 @@ def _suggest_word(found: str, expected: str) -> str:
 
 def _keywords_in(expected: str) -> list[str]:
     return re.findall(r"[a-z_]{2,}", re.sub(r"<[^>]*>|'[^']*'", "", expected).lower())
-
-
-@lru_cache
-def _build_grammar(keyword: str, _thread: int) -> Any:
-    """Return a statement's grammar. Each thread gets its own, because pyparsing modifies one on first use."""
-    return _builders()[keyword]().parse_with_tabs()
 
 
 def _builders() -> dict[str, Callable[[], Any]]:

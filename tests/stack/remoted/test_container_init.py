@@ -65,11 +65,10 @@ from hashell.stack.remoted.container_init import run_as_init
 
 def run():
     if sys.argv[1] == "told":
-        heard = []
-        signal.signal(signal.SIGTERM, lambda *_: heard.append(1))
+        assert signal.SIGTERM not in signal.pthread_sigmask(signal.SIG_BLOCK, [])
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
         print("ready", flush=True)
-        while not heard:
-            signal.pause()
+        signal.sigwait([signal.SIGTERM])
         return 5
     if sys.argv[1] == "killed":
         os.kill(os.getpid(), signal.SIGKILL)

@@ -11,8 +11,15 @@ from contextlib import ExitStack
 import pytest
 
 from tests.stack.tickle.network import ADDRESSES, CLIENTS, Network
+from tests.support.patience import wait_until
 
 _NEW_NETWORK = 0x40000000
+
+
+def _has_local_routes() -> bool:
+    """The kernel adds an IPv6 address's local route from a work queue, which can be late on a busy host."""
+    routes = subprocess.check_output(["ip", "-6", "route", "show", "table", "local"], text=True).split()
+    return {str(ADDRESSES[6]), str(CLIENTS[6])} <= set(routes)
 
 
 @pytest.fixture
@@ -28,6 +35,7 @@ def network() -> Iterator[Network]:
             subprocess.run(
                 ["ip", "-batch", "-"], input="\n".join(["link set lo up", *addresses]), text=True, check=True
             )
+            wait_until(_has_local_routes, "the routes of the IPv6 addresses")
             yield Network(sockets)
         finally:
             assert not libc.setns(original.fileno(), _NEW_NETWORK)

@@ -119,10 +119,12 @@ def has_outdated_replica(cib: etree._Element, resource: str) -> bool:
 
 
 def has_listed_replica(cib: etree._Element, resource: str) -> bool:
-    """Return False if a bundle's list is in force, and names none of the nodes that the bundle has."""
+    """Return False if a list is in force that names only bundle nodes which the resource does not have."""
     found, top = find_current_nodes(cib, resource), _find_clone(cib, resource)
-    if found is None or top is None or top.tag != "bundle":
+    if found is None or top is None:
         return True
+    if top.tag != "bundle":
+        return read_hosts(cib, found[0]).keys().isdisjoint(found[1])
     return any(node.name in found[1] for node in list_bundle_nodes(top))
 
 

@@ -98,7 +98,7 @@ def _describe_ban(case: SchedulerDecisions, rsc: Resource, entry: Entry, node: N
             text = "it waits for the promotion of the only current replica, which PAF could refuse beside it"
         case Kind.REPLICA_HOST:
             hosts = " and ".join(sorted(find_fixed_hosts(case.ws, rsc.top(include_bundle=True)).values()))
-            text = f"each current replica of {top} stays with its data, on {hosts}, until another is the primary"
+            text = f"the replicas of {top} stay with their data, on {hosts}, until a primary runs without them"
         case Kind.CONNECTION:
             text = f"{node.name} is a guest or remote node, and {rsc.display_id()} cannot run on such nodes"
         case _:

@@ -24,7 +24,7 @@ from hashell.stack.pengine.resource_queries import ACTIVE, ASSIGNED, location_no
 
 if TYPE_CHECKING:
     from hashell.model.workloads.profile import Profile
-    from hashell.stack.pengine.data_model import Node, Resource
+    from hashell.stack.pengine.data_model import Node, Replica, Resource
     from hashell.stack.pengine.working_set import WorkingSet
 
 _HISTORY = "status/node_state[@uname=$node]/lrm/*/lrm_resource[substring-before(concat(@id, ':'), ':')=$resource]"
@@ -58,9 +58,10 @@ def find_list(ws: WorkingSet, clone: Resource) -> tuple[str, str | None]:
     names = list_primitives(clone)
     name = next((name for name in names if name in ws.replica_lists), names[0] if names else "")
     listed = ws.replica_lists.get(name)
-    if _has_primary_returned(ws, clone, name):
+    emptied = _list_emptied(ws, clone, name).intersection(listed.split()) if listed else set()
+    if _has_primary_returned(ws, clone, name) and ws.recorded_primaries[name] not in emptied:
         return name, ws.recorded_primaries[name]
-    if listed is not None and (emptied := _list_emptied(ws, clone, name).intersection(listed.split())):
+    if listed and emptied:
         return name, format_nodes(set(listed.split()) - emptied, listed.split()[0])
     return name, listed
 
@@ -70,11 +71,15 @@ def find_host(ws: WorkingSet, resource: str, node: str) -> Node | None:
     return ws.find_node(read_hosts(ws.cib, resource).get(node, node))
 
 
+def _list_replicas(bundle: Resource) -> dict[str, Replica]:
+    return {each.node.node.name: each for each in bundle.bundle.replicas if each.node is not None}
+
+
 def _list_emptied(ws: WorkingSet, clone: Resource, name: str) -> set[str]:
     """Return the bundle nodes that have lost their data, with a removed host or with a container without storage."""
     if (bundle := clone.parent) is None:
         return set()
-    replicas = {each.node.node.name: each for each in bundle.bundle.replicas if each.node is not None}
+    replicas = _list_replicas(bundle)
     emptied = {node for node in replicas if find_host(ws, name, node) is None}
     running = {node for node, each in replicas.items() if each.child and find_healthy_node(each.child)}
     if bundle.xml.find("storage/storage-mapping") is None and running.intersection(ws.replica_lists[name].split()):
@@ -167,7 +172,7 @@ def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
 
 
 def find_fixed_hosts(ws: WorkingSet, bundle: Resource) -> dict[str, str]:
-    """Return by bundle node the host that a listed replica or the primary must not leave.
+    """Return by bundle node the host that a replica must not leave: any but an unlisted one beside a primary.
 
     A container that moves finds another directory, possibly an empty one, so it must first leave the list.
     """
@@ -176,12 +181,15 @@ def find_fixed_hosts(ws: WorkingSet, bundle: Resource) -> dict[str, str]:
         return {}
     name, listed = find_list(ws, clone)
     recorded, primary, hosts = read_hosts(ws.cib, name), find_primary(ws, clone), {}
-    for replica in bundle.bundle.replicas:
-        node = replica.node.node.name if replica.node is not None else ""
+    for node, replica in _list_replicas(bundle).items():
         if replica.child is primary and (host := single_location(replica.container, ACTIVE)):
             hosts[node] = host.name
         elif node in recorded and node in (listed or "").split():
             hosts[node] = recorded[node]
+    if primary is None and listed is not None:  # an outdated replica may be all that `force-promote` has left
+        for node in _list_replicas(bundle):
+            if node in recorded and recorded[node] not in hosts.values() and ws.find_node(recorded[node]):
+                hosts.setdefault(node, recorded[node])
     return hosts
 
 

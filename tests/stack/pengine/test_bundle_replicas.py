@@ -86,7 +86,7 @@ def test_listed_replicas_start_on_their_own_hosts(hosts: list[str]):
 
 
 def test_unlisted_replica_leaves_the_listed_ones_host_free_and_is_not_promoted():
-    root = settle(build("b-1", "b-0=n3 b-1=n1"))
+    root = settle(build("b-1", "b-0=n1 b-1=n1"))
     assert (list_hosts(root), list_primaries(root)) == (["n2", "n1"], ["b-1"])
     assert plan(root).wanted_hosts == "b-0=n2 b-1=n1"
 
@@ -157,8 +157,12 @@ def test_replica_of_a_removed_host_leaves_the_list_before_it_gets_another():
 
 
 @pytest.mark.parametrize(("storage", "wanted"), [("", "b-1"), (STORAGE, "b-0 b-1")])
-def test_failed_container_stays_listed_only_with_storage(storage: str, wanted: str):
+@pytest.mark.parametrize("has_gap", [False, True])
+def test_failed_container_stays_listed_only_with_storage(storage: str, wanted: str, has_gap: bool):
     root = settle(build("b-0 b-1", meta=storage))
+    if has_gap:
+        root.find(f".//cluster_property_set[@id='{SET_ID}']").append(build_pair(f"{PRIMARY_PREFIX}db", "b-0"))
+        wanted = "b-0" if storage else wanted
     start = root.find("status/node_state[@uname='n1']//lrm_resource[@id='b-podman-0']/lrm_rsc_op[@operation='start']")
     start.attrib.update({"rc-code": "1", "transition-magic": f"0:1;{start.get('transition-key')}"})
     assert plan(root).wanted == wanted
@@ -168,4 +172,17 @@ def test_renaming_a_bundle_overrides_its_list():
     before, after = build("b-0 b-1"), build("b-0 b-1")
     assert not find_overridden(before, after)
     after.find(".//bundle").set("id", "c")
+    assert [record.key.name for record in find_overridden(before, after)] == [f"{PREFIX}db"]
+
+
+def test_outdated_replica_stays_with_its_data_while_there_is_no_primary():
+    root = build("b-0", "b-0=n1 b-1=n3")
+    add_location(root, "n1", "-INFINITY")
+    assert (list_hosts(settle(root)), plan(root).wanted_hosts) == (["", "n3"], "b-0=n1 b-1=n3")
+
+
+def test_turning_a_bundle_into_a_clone_overrides_its_list():
+    before, after = build("b-0 b-1"), build("b-0 b-1")
+    bundle = after.find(".//bundle")
+    bundle[:], bundle.tag = [bundle.find("primitive")], "master"
     assert [record.key.name for record in find_overridden(before, after)] == [f"{PREFIX}db"]

@@ -23,6 +23,9 @@ NO_VERDICT = "none"
 #: Begins the verdict and exit reason after a demotion, which condemns all asking nodes but those that follow.
 FINAL_PREFIX = "The last writes are on "
 
+#: A standby can have the waiting commit and lose only its answer, so that the positions stay equal.
+UNACKNOWLEDGED = "it does not acknowledge the primary's commits"
+
 
 class State(StrEnum):
     CURRENT = "current"  #: a standby that follows its primary, or a primary that accepts commits

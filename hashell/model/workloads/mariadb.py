@@ -2,7 +2,7 @@
 
 from collections.abc import Generator, Mapping
 
-from hashell.model.replica_state import Answer, Command, State
+from hashell.model.replica_state import UNACKNOWLEDGED, Answer, Command, State
 from hashell.model.values.scalars import is_true
 from hashell.model.workloads.profile import Profile
 
@@ -43,11 +43,12 @@ def query_mariadb(params: Mapping[str, str], node: str) -> Generator[Command, st
     is_writable = row["read_only"] in ("0", "OFF")
     # The agent enables wait_no_slave from a promotion until the demotion.
     is_primary = not (is_receiving or is_applying) and (is_writable or row["rpl_semi_sync_master_wait_no_slave"] == "1")
-    state, cause, activity = State.CURRENT, "", row.get("Slave_SQL_Running_State", "")
+    state, cause, lost, activity = State.CURRENT, "", "", row.get("Slave_SQL_Running_State", "")
     if is_primary and not is_writable:
         state, cause = State.BLOCKED, "read_only is on"
     elif is_primary and row["waiting"] != "0":
         state, cause = State.BLOCKED, "its commits wait for a semi-synchronous replica that does not answer"
+        lost = UNACKNOWLEDGED
     elif not is_primary and "Slave_IO_Running" not in row:
         state, cause = State.DISCONNECTED, "it replicates from no primary"
     elif not is_primary and not is_applying:
@@ -71,6 +72,7 @@ def query_mariadb(params: Mapping[str, str], node: str) -> Generator[Command, st
         is_primary,
         position=sum(kept.values()),
         history=",".join(sorted(kept)),  # a sum over other domains could hide missing transactions
+        lost=lost,
         defects=tuple(defects),
         minimums={"rpl_semi_sync_master_timeout": int(row["rpl_semi_sync_master_timeout"])},
         shared={"port": row["port"]},

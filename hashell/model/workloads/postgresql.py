@@ -6,7 +6,7 @@ from collections.abc import Generator, Iterator, Mapping
 from pathlib import PurePath
 from typing import Any
 
-from hashell.model.replica_state import Answer, Command, State
+from hashell.model.replica_state import UNACKNOWLEDGED, Answer, Command, State
 from hashell.model.workloads.profile import Profile
 
 DEFAULT_PGDATA = "/var/lib/pgsql/data"
@@ -114,6 +114,7 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
     settings, is_primary = row["settings"], row["is_primary"]
     needed, names = _parse_standby_names(settings["synchronous_standby_names"])
     waits = needed > 0 and settings["synchronous_commit"] not in ("local", "off")
+    needs_any_receipt = needed == 1 and settings["synchronous_commit"] != "remote_apply"
     state, cause = State.CURRENT, ""
     if is_primary and waits and row["synchronous"] < needed:
         state, cause = State.BLOCKED, f"it has {row['synchronous']} of the {needed} synchronous standbys that it needs"
@@ -148,6 +149,7 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
         applied=None if is_primary or is_delayed else row["applied"],
         history=row["history"],
         is_synchronous=is_primary and waits and not row["exempt"],  # pgsql asks the cluster before it stops waiting
+        lost=UNACKNOWLEDGED if row["is_waiting"] and needs_any_receipt else "",
         defects=(*_check_settings(row, params, node, is_paf), *_check_synchrony(row, params, node, is_paf)),
         minimums={name: strictest(int(text) for text in pair if text.isdigit()) for name, pair in limits.items()},
         shared=shared,

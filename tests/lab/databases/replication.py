@@ -46,11 +46,15 @@ ReplicationFault = Callable[[], AbstractContextManager[None]]
 
 
 @contextmanager
-def cut_link(primary: Host, replica: Host, port: int) -> Iterator[None]:
-    """Drop the packets of the database's port between the primary and a replica, without a reset."""
-    rules = {replica: f"dport {port}", primary: f"sport {port} to {admin.addresses(replica.number)[0]}"}
-    for host, rule in rules.items():
-        host.run("sh", "-c", f"ip rule add ipproto tcp {rule} blackhole", check=True)
+def cut_link(primary: Host, replica: Host, port: int, *, answers_first: bool = False) -> Iterator[None]:
+    """Drop the packets of the database's port between the primary and a replica, without a reset.
+
+    With `answers_first`, the replica still receives a commit, but cannot acknowledge it.
+    """
+    rules = {primary: f"sport {port} to {admin.addresses(replica.number)[0]}", replica: f"dport {port}"}
+    for host in reversed(rules) if answers_first else rules:
+        host.run("sh", "-c", f"ip rule add ipproto tcp {rules[host]} blackhole", check=True)
+        time.sleep(1.5 if answers_first else 0)
     try:
         yield
     finally:
@@ -128,6 +132,14 @@ class ReplicationScenario(Scenario):
         _print_time("the repaired replica is listed", repaired)
         self._check_recovery(primary)
         assert not _list_changes(events, primary)
+
+    def lose_acknowledgements(self) -> None:
+        """Check that a standby that has every write, but does not confirm it, is reported and bars a switchover."""
+        primary, replica = self._primary, self.replica
+        with cut_link(primary, replica, self._store.port, answers_first=True):
+            wait_for("a problem in the status", lambda: self._is_reported(replica), _ALARM_SECONDS, 0.5)
+            self._expect_refusal("-y", *self._read_switchover())
+        self._check_recovery(primary)
 
     def demote_unchecked(self) -> None:
         """Put the primary in standby mode right after a cut, and override the refusal. No write may be lost."""

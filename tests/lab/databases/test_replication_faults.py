@@ -21,6 +21,8 @@ def test_replica_that_does_not_follow_is_reported_and_not_promoted(name: str) ->
         scenario.switch_over_without_alarm()
         scenario.survive(scenario.cut_link)
         scenario.survive(scenario.pause_replica)
+        if name in ("mariadb", "pgsql"):  # pairs whose commits wait for the standby
+            scenario.lose_acknowledgements()
         if name in ("redis", "mariadb"):  # PostgreSQL's agents demote by stopping the server.
             scenario.demote_unchecked()
         scenario.cut_power()

@@ -74,3 +74,9 @@ def test_pgsql_avoids_the_wrapper_and_keeps_the_password_out_of_argv() -> None:
     _, (command,) = replay(query_pgsql, params, render())
     assert (command.argv[0], command.env["PGPASSWORD"]) == ("/usr/lib/postgresql/17/bin/psql", "secret")
     assert "secret" not in repr(command.argv)
+
+
+@pytest.mark.parametrize(("names", "is_lost"), [("node2", True), ("ANY 2 (node2, node3, node4)", False)])
+def test_waiting_commit_shows_that_no_standby_answers_if_any_one_would_do(names: str, is_lost: bool) -> None:
+    output = render({"synchronous_standby_names": names}, is_primary=True, is_waiting=True, synchronous=2)
+    assert bool(replay(query_pgsql, {}, output)[0].lost) == is_lost

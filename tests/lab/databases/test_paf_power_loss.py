@@ -36,8 +36,10 @@ class PowerScenario(Scenario):
         self.join(*hosts)
 
     def join(self, *hosts: Host) -> None:
-        for host in hosts:
-            host.run("systemctl", "enable", "--now", "--no-block", "hashelld", check=True)
+        """Start the cluster services together, so that none is fenced for being late. Enabling a unit is slow."""
+        for words in (["enable"], ["start", "--no-block"]):
+            for host in hosts:
+                host.run("systemctl", *words, "hashelld", check=True)
 
     def boot_without(self, missing: Host, *hosts: Host) -> None:
         """Boot some hosts, and wait until the cluster has fenced the missing one."""

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from hashell.model import replica_list
+from hashell.model import election, replica_list
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
 from hashell.model.query import CibQuery
 from hashell.model.quorum.start_alone import list_replicated
@@ -104,7 +104,7 @@ class RecordReader:
         """
         if name.endswith(_AGENT_INPUTS) or NEWER_NAMES.get(name, name) in PROPERTIES:
             return ""
-        if prefix := next(filter(name.startswith, _DC_PREFIXES), ""):
+        if prefix := next(filter(name.startswith, (*_DC_PREFIXES, election.PREFIX)), ""):
             return name.removeprefix(prefix)
         if name.startswith(_SCORE_PREFIX) and (scored := base_name(name[len(_SCORE_PREFIX) :])) in self._primitives:
             return scored
@@ -212,6 +212,8 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
 
 def find_holders(cib: Element, resource: str) -> list[str]:
     """Return the nodes that have a resource's current data according to its records, or [] if they name none."""
+    if elected := election.read_record(cib, resource):
+        return [elected.primary, *sorted(elected.standbys)]
     records = [each for each in RecordReader(cib).read(cib, transient=True).values() if each.resource == resource]
     nodes = _read_node_attributes(cib)
     stored = replica_list.read_lists(cib).get(resource, "")

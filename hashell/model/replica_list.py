@@ -13,11 +13,13 @@ from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.model import election
 from hashell.model.cib.node_kinds import list_bundle_nodes
 from hashell.model.query import CibQuery
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import boolean, integer
+from hashell.model.workloads import profile_of
 
 #: The `dc-version` of a DC that maintains the lists. Under any other, they are void.
 DC_VERSION = f"3.0.0-{HASHELL_MARKER}.2"
@@ -79,13 +81,17 @@ def _read_pairs(cib: etree._Element, prefix: str) -> dict[str, str]:
 def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[str]] | None:
     """Return the primitive that names the list of a clone or its member, and the listed nodes.
 
-    Return None if no list is in force.
+    Return None if no list is in force. The record of an electing agent counts as a list.
     """
     lists, query = read_lists(cib), CibQuery(cib)
-    clone = _find_clone(cib, resource) if lists else None
+    has_elections = cib.find(f"configuration/crm_config/*[@id='{election.SET_ID}']") is not None
+    clone = _find_clone(cib, resource) if lists or has_elections else None
     if clone is None or not has_one_primary(query, clone):
         return None
     primitives = {each.get("id", ""): each for each in clone.iter("primitive")}
+    for name in (name for name, each in primitives.items() if profile_of(query.agent(each)).keeps_election):
+        record = election.read_record(cib, name)
+        return record and (name, sorted(record.members))
     if any(boolean(v) is False for each in primitives.values() for v in query.meta(each).possible(TRACK_REPLICAS)):
         return None
     return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)

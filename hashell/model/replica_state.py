@@ -51,6 +51,7 @@ class Answer(NamedTuple):
     defects: tuple[str, ...] = ()  #: a clause for each effective setting that defeats a failover or its promise
     minimums: Mapping[str, int] = MappingProxyType({})  #: settings that must not be lower on a standby
     shared: Mapping[str, str] = MappingProxyType({})  #: settings that must be equal on a standby
+    pending: tuple[str, ...] = ()  #: the settings whose new value waits for a restart, if the cluster manages them
 
 
 class Command(NamedTuple):

@@ -5,13 +5,14 @@ See docs/protocols/daemons.md 6.2.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import ExecStatus, OcfCode
+from hashell.model.workloads import profile_of
 from hashell.ra import bundled_agents
 from hashell.ra.agent_types import AgentId, AgentJob, file_stamp
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
@@ -40,6 +41,8 @@ class OcfClass:
 
     name = "ocf"
     addresses: AddressDispatcher | None = None
+    #: Runs the actions of the bundled agents that elect their primary. Only a cluster node's executor sets this.
+    electing: Callable[[AgentJob], Awaitable[OperationResult]] | None = None
 
     def __init__(
         self,
@@ -129,6 +132,9 @@ class OcfClass:
         path = self.path(job.agent)
         if path is None:
             return not_installed(job.agent)
+        is_electing = job.agent.provider == bundled_agents.PROVIDER and profile_of(job.agent).keeps_election
+        if self.electing and is_electing and job.action not in ("meta-data", "validate-all"):
+            return await self.electing(job)
         if self.addresses is None:
             return await self._run(path, job)
         # A user's own agent is always executed, even if it is named IPaddr2.

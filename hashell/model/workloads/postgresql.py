@@ -1,4 +1,4 @@
-"""The profiles of PostgreSQL's agents, PAF and pgsql, and the query for a server's state and settings."""
+"""The profiles of PostgreSQL's three agents, and the query for a server's state and settings."""
 
 import json
 import re
@@ -7,11 +7,12 @@ from pathlib import PurePath
 from typing import Any
 
 from hashell.model.replica_state import UNACKNOWLEDGED, Answer, Command, State
+from hashell.model.workloads.postgresql_settings import LIMITS, PREFIXES
 from hashell.model.workloads.profile import Profile
 
 DEFAULT_PGDATA = "/var/lib/pgsql/data"
+DEFAULT_SOCKETS = "/var/run/postgresql"
 _OFF = ("off", "false", "no", "0")
-_LIMITS = "max_connections max_worker_processes max_wal_senders max_prepared_transactions max_locks_per_transaction"
 _HARMFUL = {
     "fsync": (_OFF, "a power loss can corrupt the data"),
     "full_page_writes": (_OFF, "a power loss can corrupt the data"),
@@ -20,7 +21,7 @@ _HARMFUL = {
     "max_wal_senders": (("0",), "no standby can follow"),
     "default_transaction_read_only": (("on",), "a primary refuses writes"),
 }
-_NAMES = f"""{_LIMITS} {" ".join(_HARMFUL)} synchronous_commit synchronous_standby_names primary_conninfo
+_NAMES = f"""{" ".join(LIMITS)} {" ".join(_HARMFUL)} synchronous_commit synchronous_standby_names primary_conninfo
     primary_slot_name listen_addresses port ssl recovery_target_timeline wal_block_size"""
 # Reading pg_file_settings updates this session's pending_restart, so it comes first. PostgreSQL does not record when a
 # wait began, so an old statement counts as blocked only if it still waits after a pause.
@@ -95,6 +96,16 @@ def query_paf(params: Mapping[str, str], node: str) -> Generator[Command, str, A
     return _interpret(json.loads((yield build_psql(params, _SQL, is_paf=True))), params, node, is_paf=True)
 
 
+def query_own(params: Mapping[str, str], node: str) -> Generator[Command, str, Answer]:
+    """Ask a server of hashell's agent, which manages the slots and the standbys' names, and raises their limits."""
+    row = json.loads((yield build_psql({"pghost": DEFAULT_SOCKETS, **params}, _SQL, is_paf=True)))
+    answer = _interpret(row, {"replication_slot_name": "managed"}, node, is_paf=False)
+    defects = [*_check_values(row, ""), *_check_commits(row)]
+    if answer.is_primary and not row["settings"]["synchronous_standby_names"]:
+        defects.append("it writes alone, so no other node can take over")
+    return answer._replace(defects=tuple(defects), minimums={}, shared={}, pending=tuple(sorted(row["pending"])))
+
+
 def query_pgsql(params: Mapping[str, str], node: str) -> Generator[Command, str, Answer]:
     return _interpret(json.loads((yield build_psql(params, _SQL, is_paf=False))), params, node, is_paf=False)
 
@@ -129,7 +140,7 @@ def _interpret(row: dict[str, Any], params: Mapping[str, str], node: str, *, is_
     is_partial = wait.endswith("RecoveryWalStream") and row["position"] % int(settings["wal_block_size"]) == 0
     is_delayed = is_partial or wait.startswith(("Lock:", "BufferPin:", "IPC:RecoveryConflict", "Timeout:RecoveryApply"))
     strictest = max if is_primary else min
-    limits = {name: (settings[name], row["pending"].get(name, "")) for name in _LIMITS.split()}
+    limits = {name: (settings[name], row["pending"].get(name, "")) for name in LIMITS}
     # A node needs neither its own slot nor its own name, so both are added before the nodes are compared.
     slots = {*row["slots"], settings["primary_slot_name"]} - {""}
     shared = {name: settings[name] for name in ("port", "wal_level", "ssl")}
@@ -173,7 +184,11 @@ def _check_settings(row: dict[str, Any], params: Mapping[str, str], node: str, i
     name = node if "://" in settings["primary_conninfo"] else source.get("application_name", "")
     if (is_paf or not row["is_primary"]) and name.lower() != node.lower():
         yield f"application_name in primary_conninfo is '{name}', so the agent does not recognize {node}"
-    address = params.get("master_ip") or source.get("host", "")
+    yield from _check_values(row, params.get("master_ip") or source.get("host", ""))
+
+
+def _check_values(row: dict[str, Any], address: str) -> Iterator[str]:
+    settings = row["settings"]
     is_virtual = re.fullmatch(r"[\w.:-]+", address)  # neither a socket nor a list of hosts
     covering = {"*", "0.0.0.0", "::", address.lower()}
     pending = {name: value for name, value in row["pending"].items() if name in settings}
@@ -194,15 +209,19 @@ def _check_settings(row: dict[str, Any], params: Mapping[str, str], node: str, i
     yield from (f"{line} is invalid, so the server may not start again" for line in row["invalid"][:3])
 
 
-def _check_synchrony(row: dict[str, Any], params: Mapping[str, str], node: str, is_paf: bool) -> Iterator[str]:
-    value, commit = row["settings"]["synchronous_standby_names"], row["settings"]["synchronous_commit"]
-    needed, names = _parse_standby_names(value)
-    if not (needed if is_paf else params.get("rep_mode") == "sync"):
-        return  # asynchronous by choice
-    if commit in ("local", "off"):
+def _check_commits(row: dict[str, Any]) -> Iterator[str]:
+    if (commit := row["settings"]["synchronous_commit"]) in ("local", "off"):
         yield f"synchronous_commit is {commit}, so a failover can lose commits"
     for scope in row["exempt"][:3]:
         yield f"synchronous_commit is local or off for {scope or 'all roles'}, so a failover can lose commits"
+
+
+def _check_synchrony(row: dict[str, Any], params: Mapping[str, str], node: str, is_paf: bool) -> Iterator[str]:
+    value = row["settings"]["synchronous_standby_names"]
+    needed, names = _parse_standby_names(value)
+    if not (needed if is_paf else params.get("rep_mode") == "sync"):
+        return  # asynchronous by choice
+    yield from _check_commits(row)
     if is_paf and "*" not in names and len(names - {node.lower()}) <= needed:  # one of them is the failed primary
         yield f"synchronous_standby_names is '{value}', so too few standbys remain for commits after a failover"
     if not is_paf and row["names_file"] and not row["names_file"].endswith("/rep_mode.conf"):
@@ -217,4 +236,5 @@ PGSQL = _SERVER._replace(
     bans_standbys=lambda given: given.get("rep_mode") == "sync" and len(given.get("node_list", "").split()) >= 3,
     has_write_timeout=lambda given, _: "sync" in given.possible("rep_mode"),
 )  # fmt: skip
-PROFILES = {"pgsqlms": PAF, "pgsql": PGSQL}
+OWN = _SERVER._replace(keeps_election=True, open_prefixes=PREFIXES, query=query_own)
+PROFILES = {"postgresql": OWN, "pgsqlms": PAF, "pgsql": PGSQL}

@@ -33,6 +33,8 @@ class Profile(NamedTuple):
     records_status: bool = False  #: it records which standby is current; that can score below 0 until it is elected
     elects_primary: bool = False  #: it scores only an election's winner, once the primary is gone, whatever the list
     holds_crashed_instances: bool = False  #: `resource guard` keeps them out of the agent's election; see `holds`
+    keeps_election: bool = False  #: the agent keeps its own list in `model/election.py`'s record, and heals itself
+    open_prefixes: tuple[str, ...] = ()  #: any parameter that begins with one of these is valid, and reloadable
     #: Whether, with these parameters, the agent runs `crm_resource --ban` for a standby whose data has diverged.
     bans_standbys: Callable[[Mapping[str, str]], bool] = lambda parameters: False
     #: Whether the primary waits for a lost replica for only a limited time, and then writes alone.

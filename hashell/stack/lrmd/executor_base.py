@@ -46,8 +46,8 @@ class ExecutorBase(Daemon[Executor]):
         classes = self.choose_classes(standard_classes(settings, record=self._record))
         self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
         watch = self.own(FailureWatch(settings, self._registry, self._suspect_failure))
-        replicas = self.own(ReplicaWatch(settings, lambda name: self.core is not None and name in self.core.resources))
-        run_job = partial(replicas.run, run_agent=self._registry.run)
+        self.replicas = self.own(ReplicaWatch(settings, lambda id: self.core is not None and id in self.core.resources))
+        run_job = partial(self.replicas.run, run_agent=self._registry.run)
         self._runs = self.own(AgentRuns(settings, self._registry, watch, run_job, self._finished))
         self.serve("lrmd", gate=Gate("lrmd"))
         self.actions |= {

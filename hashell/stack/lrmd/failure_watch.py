@@ -274,6 +274,14 @@ class EventPolicy:
 
     def find_objection(self, resource: str, node: str) -> str:
         """Return why events must not bring the monitor of a resource on a node forward, or "" if they may."""
+        if pause := self.find_pause(resource, node):
+            return pause
+        element = self._find_resource(base_name(resource))
+        values = () if element is None else self._query.meta(element).possible("monitor-on-event")
+        return "monitor-on-event is false" if False in map(boolean, values) else ""
+
+    def find_pause(self, resource: str, node: str) -> str:
+        """Return why the cluster leaves a resource on a node alone, or "" if it manages it."""
         element = self._find_resource(base_name(resource))
         if element is None:
             return "the resource is not in the configuration"
@@ -285,8 +293,6 @@ class EventPolicy:
             return "the resource is in maintenance"
         if any(value.lower() != "default" and not is_true(value) for value in meta.possible("is-managed")):
             return "the resource is unmanaged"
-        if False in map(boolean, meta.possible("monitor-on-event")):
-            return "monitor-on-event is false"
         return ""
 
     def _find_resource(self, name: str) -> etree._Element | None:

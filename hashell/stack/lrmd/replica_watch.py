@@ -64,6 +64,8 @@ class ReplicaWatch:
         self._attrd = AttrdClient(settings, "lrmd", timeout=5.0)
         self._tasks = BackgroundTasks(vital=True)
         self._instances: dict[str, _Instance] = {}
+        #: Adds what an agent inside this process knows about a primitive to its server's answer.
+        self.explain: Callable[[str, Answer], Answer] = lambda _name, answer: answer
 
     async def close(self) -> None:
         await self._tasks.cancel()
@@ -149,6 +151,7 @@ class ReplicaWatch:
             answer = await ask_server(instance.query, instance.job, node, self._secrets)
             if answer.state is State.UNKNOWN and instance.job.action == "demote":  # pgsql demotes by stopping
                 answer = Answer(State.CONNECTING, "it has just been demoted")
+            answer = self.explain(name, answer)
         if instance.run != run:
             return
         former = review.verdict

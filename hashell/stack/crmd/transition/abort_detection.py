@@ -13,6 +13,7 @@ from typing import Final
 
 from lxml import etree
 
+from hashell.model import election
 from hashell.model.operation.possibly_active import UNREPORTED
 from hashell.model.replica_list import PRIMARY_PREFIX, SET_ID
 
@@ -75,8 +76,9 @@ def _analyze_change(change: etree._Element, expected_down: Callable[[str], bool]
     tag = element.tag if element is not None else ""
     if operation == "move" and "/resources" not in path:
         return
-    if f"{SET_ID}-{PRIMARY_PREFIX}" in (path if element is None else element.get("id", "")):
-        return  # The transition itself records its primary.
+    subject = path if element is None else element.get("id", "")
+    if f"{SET_ID}-{PRIMARY_PREFIX}" in subject or (operation == "modify" and subject.startswith(election.SET_ID)):
+        return  # The transition itself records its primary, and an electing agent follows its record with its score.
     if "/cib/configuration" in path or (path == "/cib" and tag == "configuration"):
         yield AbortReason("Configuration change")
     elif "/tickets" in path or tag in ("tickets", "ticket_state"):

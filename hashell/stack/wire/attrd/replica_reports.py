@@ -7,26 +7,39 @@ import contextlib
 import json
 import os
 from collections.abc import Collection
+from typing import TypeVar
 
+from hashell.model.election import STANDING_PREFIX, Standing
 from hashell.model.replica_state import REPORT_PREFIX, REQUEST_ATTRIBUTE, Answer, Report, State, describe_gap
 from hashell.stack.wire.attrd.client import AttrdClient
 
 #: Seconds between two looks of an executor for a request.
 REQUEST_SECONDS = 0.25
+_T = TypeVar("_T")
 _LOOKS_PER_REQUEST = 10
 #: About 5 s, in which a server must answer, or a standby must receive the last writes. A pause of the host adds to it.
 _LOOKS = 20 * _LOOKS_PER_REQUEST
 
 
 async def read_reports(client: AttrdClient, resource: str) -> dict[str, Report]:
-    """Return the reports about a primitive by node, without any that this release cannot read."""
+    """Return the reports about a primitive by node."""
+    return await _read_values(client, REPORT_PREFIX + resource, Report)
+
+
+async def read_standings(client: AttrdClient, resource: str) -> dict[str, Standing]:
+    """Return what each node's electing agent has published about a primitive."""
+    return await _read_values(client, STANDING_PREFIX + resource, Standing)
+
+
+async def _read_values(client: AttrdClient, attribute: str, kind: type[_T]) -> dict[str, _T]:
+    """Return the values of an attribute by node, without any that this release cannot read."""
     from hashell.model.text.typed_json import from_json  # slow to import, and most clusters have no replicas
 
-    reports = {}
-    for node, value in (await client.query(REPORT_PREFIX + resource) or {}).items():
+    values = {}
+    for node, value in (await client.query(attribute) or {}).items():
         with contextlib.suppress(ValueError, RecursionError):
-            reports[node] = from_json(Report, json.loads(value or ""))
-    return reports
+            values[node] = from_json(kind, json.loads(value or ""))
+    return values
 
 
 async def request_answers(client: AttrdClient) -> str:

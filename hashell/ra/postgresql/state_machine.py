@@ -1,0 +1,450 @@
+"""Decides what one PostgreSQL instance does: its agent's actions, and the steps between them. No I/O.
+
+The caller runs one action or step at a time, and may cancel any of them. docs/internals/postgresql.md gives the rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from enum import StrEnum
+
+from hashell.model.election import REBUILD, RESTART, Lead, Position, Record, Standing
+from hashell.ra.postgresql.interfaces import Cluster, Facts, Mode, Server, StepError, View
+from hashell.ra.postgresql.standby_list import StandbyList
+
+#: Seconds between two steps: at rest, while something is under way, and while clients wait.
+IDLE, BUSY, URGENT = 0.5, 0.1, 0.01
+#: Seconds for which steps stay urgent after a change of the record.
+_URGENT_SECONDS = 2.0
+#: Seconds between two attempts to start a standby, and to copy the database.
+_START_PAUSE, _COPY_PAUSE = 5.0, 30.0
+#: Seconds within which a second crash of the primary leads to a failover.
+_CRASH_WINDOW = 60.0
+#: Seconds for which a node waits for a peer's next step: an answer, its removal from the list, or a successor.
+_PEER_SECONDS = 2.0
+#: Seconds for which an election or the transfer of the missing log may make no progress.
+_ELECTION_SECONDS = 15.0
+
+
+class Role(StrEnum):
+    """What the cluster has ordered, whatever the server does."""
+
+    STOPPED = "stopped"
+    STANDBY = "standby"
+    PRIMARY = "primary"
+
+
+class Instance:
+    """The instance on one node. `copies` is the number of standbys that a commit should wait for."""
+
+    def __init__(self, node: str, address: Standing, copies: int, server: Server, cluster: Cluster) -> None:
+        self.node, self.address, self.copies = node, address, copies
+        self.role = Role.STOPPED
+        self.standing = address
+        self.failure = ""  #: why the cluster must recover this instance
+        self.incident = ""  #: what it has recovered from by itself; the caller reports and clears this
+        self._server, self._cluster = server, cluster
+        self._list = StandbyList(server, cluster)
+        self._timeline = 0  # of this primary
+        self._following = 0  # the timeline of the primary that this standby may receive from
+        self._final: Position | None = None  # where the log of this cleanly stopped primary ends
+        self._has_lost = False  # it could not get the log of a more advanced standby
+        self._verb = self._token = self._done = self._error = ""
+        self._record: Record | None = None
+        self._changed_at = self._ordered_at = self._crashed_at = self._start_at = self._copy_at = -float("inf")
+
+    @property
+    def is_needed(self) -> bool:
+        """Whether steps are still due. A stopped primary answers the election of its successor."""
+        return self.role is not Role.STOPPED or self._final is not None
+
+    # Actions
+
+    async def start(self) -> None:
+        """Become a standby, and wait briefly for the server. A recovery or a copy continues in the steps."""
+        self.role, self._final, self._start_at, self._error = Role.STANDBY, None, -float("inf"), ""
+        deadline = self._cluster.now() + _PEER_SECONDS
+        while self._cluster.now() < deadline:
+            await self.step()
+            if self.standing.note or self.standing.is_usable:
+                return
+            await self._cluster.wait(URGENT)
+
+    async def stop(self) -> None:
+        """Stop the server. This fails only if a process survives."""
+        if self.role is Role.PRIMARY:
+            await self.demote()
+        self.role = Role.STOPPED
+        with suppress(StepError):
+            await self._leave_list()
+        await self._stop_server()
+        self._verb, self.failure, self._has_lost = "", "", False
+        with suppress(StepError):
+            await self._publish_final()
+
+    async def demote(self) -> None:
+        """Stop the primary. Its restart as a standby waits for the election, so that it does not delay that."""
+        if self.role is Role.PRIMARY:
+            self._final = await self._server.stop(is_urgent=bool(self.failure))
+            self._start_at = self._cluster.now() + (_PEER_SECONDS if self._final else 0.0)
+        self.role, self.failure, self._timeline, self._following = Role.STANDBY, "", 0, 0
+        self._changed_at, self.incident = self._cluster.now(), ""
+
+    async def promote(self) -> None:
+        """Hold an election, fetch what the most advanced replica has, and become the primary."""
+        if self.role is Role.PRIMARY:
+            return
+        view = await self._cluster.read()
+        if view.record is None or self.node not in view.record.members:
+            raise StepError(f"{self.node} is not in the list of current replicas")
+        ballot = view.record._replace(ballot=self._cluster.make_token())
+        await self._cluster.commit(view.record, ballot)
+        self._start_at = -float("inf")
+        voters = await self._collect_votes(ballot)
+        ends = {node: standing.end for node, standing in voters.items() if standing.end}
+        best = max(_select_sources(ballot, voters), key=lambda node: ends[node][:2])
+        if ends[best][:2] > ends[self.node][:2]:
+            self._has_lost = True
+            await self._fetch(best, voters[best], ends[self.node], ends[best])
+        # A standby that is ahead of the fork must not confirm commits, because its offsets mean other data.
+        standbys = {n for n in ends if n != self.node and not voters[n].is_leaving and ends[n].leads_to(ends[best])}
+        copies = min(self.copies, len(standbys))
+        kept = min(ballot.copies, copies)
+        timeline = max(ballot.timeline, *(end.timeline for end in ends.values())) + 1
+        system = (await self._server.observe()).system
+        listed = ballot.members - {self.node} if kept else frozenset()
+        record = Record(self.node, listed, kept, timeline, ballot.lineage, system)
+        await self._server.set_lineage(record.lineage)
+        await self._cluster.commit(ballot, record)
+        self._list = StandbyList(self._server, self._cluster)
+        self._cluster.log(f"elected for timeline {timeline} by {' '.join(sorted(ends))}")
+        self.role, self._timeline, self._has_lost, self._final = Role.PRIMARY, timeline, False, None
+        await self._server.promote(timeline, standbys, copies)
+        facts = await self._server.observe()
+        self._list.begin(standbys, copies, facts.flushed)
+        self.standing = self.address._replace(has_data=True, is_usable=True, lead=facts.lead, done=self._done)
+        with suppress(StepError):
+            await self._cluster.publish(self.standing, is_eligible=True)
+
+    async def _collect_votes(self, ballot: Record) -> Mapping[str, Standing]:
+        """Wait until this node and enough other members have stopped receiving, and return their answers."""
+        began = self._cluster.now()
+        while True:
+            await self.step()
+            view, waited = await self._cluster.read(), self._cluster.now() - began
+            if view.record != ballot:
+                raise StepError("another election has begun")
+            present = {n: each for n, each in {**view.peers, self.node: self.standing}.items() if n in ballot.members}
+            voters = {node: each for node, each in present.items() if each.ballot == ballot.ballot and each.end}
+            # The others can then confirm commits at once, and a damaged disk cannot decide alone.
+            is_complete = waited > _PEER_SECONDS or all(n in voters or not s.is_usable for n, s in present.items())
+            if self.node in voters and ballot.is_decisive(voters) and is_complete:
+                return voters
+            if waited > _ELECTION_SECONDS:
+                missing = " and ".join(sorted(ballot.members - voters.keys()))
+                raise StepError(f"the election needs an answer from {missing}, which may have the last commits")
+            await self._cluster.wait(URGENT if waited < _PEER_SECONDS else BUSY)
+
+    async def _fetch(self, node: str, source: Standing, own: Position, goal: Position) -> None:
+        if source.is_leaving or not own.leads_to(goal):
+            raise StepError(f"{node} has more recent data, which this node cannot get")
+        self._cluster.log(f"fetching the last log records from {node}")
+        await self._server.follow(source._replace(lead=None))
+        deadline = self._cluster.now() + _ELECTION_SECONDS
+        while own[:2] < goal[:2]:
+            if self._cluster.now() > deadline:
+                raise StepError(f"{node} has more recent data, but does not send it")
+            await self._cluster.wait(URGENT)
+            if (end := await self._server.read_end()) and end.position[:2] > own[:2]:
+                own, deadline = end.position, self._cluster.now() + _ELECTION_SECONDS
+
+    async def _leave_list(self) -> None:
+        """Let the primary stop counting on this standby first, so that no commit waits for it."""
+        deadline = self._cluster.now() + _PEER_SECONDS
+        await self._cluster.publish(self.standing._replace(is_leaving=True), is_eligible=False)
+        while self._following and self._cluster.now() < deadline:
+            view = await self._cluster.read()
+            if not (view.record and view.has_quorum and self.node in view.record.standbys and _find_lead(view)):
+                return
+            await self._cluster.wait(BUSY)
+
+    async def _stop_server(self) -> None:
+        self._following = 0
+        await self._server.stop(is_urgent=bool(self.failure))
+
+    # Steps
+
+    async def step(self) -> float:
+        """Do what is due, publish the result, and return the seconds until the next step."""
+        try:
+            view = await self._cluster.read()
+            if view.record != self._record:
+                self._record, self._changed_at = view.record, self._cluster.now()
+            if self.role is Role.STOPPED:
+                await self._publish_final()
+                return BUSY if self._cluster.now() < self._changed_at + _URGENT_SECONDS else IDLE
+            if not self._verb:
+                self._verb, _, self._token = (await self._cluster.take_order()).partition(" ")
+                self._ordered_at = self._cluster.now()
+            facts = await self._server.observe()
+            self.standing = self.address._replace(has_data=bool(facts.system), done=self._done, note=facts.note)
+            try:
+                await (self._lead(view, facts) if self.role is Role.PRIMARY else self._follow(view, facts))
+            except StepError as error:
+                self._note(str(error))
+            self.standing = self.standing._replace(following=self._following)
+            await self._cluster.publish(self.standing, is_eligible=self._is_eligible(view, facts))
+        except StepError as error:
+            self._note(str(error))
+            return IDLE
+        is_settled = bool(self.standing.lead and self._list.is_settled) or bool(self._following and facts.is_streaming)
+        if not is_settled and self._cluster.now() < self._changed_at + _URGENT_SECONDS:
+            return URGENT
+        return BUSY if facts.mode is Mode.SILENT or self._verb else IDLE
+
+    def _note(self, text: str) -> None:
+        self.standing = self.standing._replace(note=text)
+
+    def _finish_order(self) -> None:
+        self._verb, self._done = "", self._token
+
+    async def _publish_final(self) -> None:
+        record, standing = self._record, None
+        if record and record.primary == self.node and self._final:
+            standing = self.address._replace(has_data=True, is_usable=True, is_leaving=True)
+            standing = standing._replace(end=self._final, ballot=record.ballot)
+        await self._cluster.publish(standing, is_eligible=False)
+        self.standing, self._final = standing or self.address, self._final if standing else None
+
+    def _is_eligible(self, view: View, facts: Facts) -> bool:
+        """Return whether a promotion here would succeed, as far as this node knows."""
+        record, own = view.record, self.standing
+        if self.role is Role.PRIMARY:
+            return not self.failure
+        if record is None or self.node not in record.members or not own.is_usable or own.is_leaving:
+            return False
+        if _find_lead(view):
+            return bool(self._following) and not facts.is_paused
+        usable = {
+            n: each for n, each in {**view.peers, self.node: own}.items() if each.is_usable and n in record.members
+        }
+        for source in _select_sources(record, usable).values():
+            is_later = own.end and source.end and source.end[:2] > own.end[:2]
+            if is_later and own.end and source.end and (self._has_lost or not own.end.leads_to(source.end)):
+                return False
+        return record.is_decisive(usable)
+
+    # Steps of a primary
+
+    async def _lead(self, view: View, facts: Facts) -> None:
+        record = view.record
+        if facts.lead:
+            self._timeline = facts.lead.start.timeline
+        # A lower timeline is no evidence, because this node's CIB can be an old copy for a moment.
+        if record and self._timeline and (record.timeline, bool(record.ballot)) > (self._timeline, False):
+            self.failure = self.failure or "the other nodes have begun an election"
+        if self.failure:
+            await self._server.stop(is_urgent=True)
+        elif facts.mode is Mode.STOPPED and view.is_managed:
+            await self._restart_crashed()
+        elif facts.mode not in (Mode.PRIMARY, Mode.SILENT):
+            self.failure = "the server is not running as the primary" if view.is_managed else ""
+        elif self._verb == RESTART:
+            self._finish_order()
+            await self._server.stop()
+            await self._server.start(as_primary=True)
+            self._crashed_at = self._changed_at = self._cluster.now()
+        else:
+            self.standing = self.standing._replace(is_usable=True)
+            if facts.lead:
+                await self._serve_standbys(view, facts, facts.lead)
+
+    async def _restart_crashed(self) -> None:
+        """Restart a primary in place. That needs no election, because it keeps its timeline and its rule."""
+        now = self._cluster.now()
+        if now < self._crashed_at + _CRASH_WINDOW or not self._timeline:
+            self.failure = "the server has ended again, or does not start"
+            return
+        self._crashed_at = self._changed_at = now
+        self.incident = "the server had ended, and was started again"
+        self._cluster.log(self.incident)
+        await self._server.start(as_primary=True)
+        self.standing = self.standing._replace(is_usable=True)
+
+    async def _serve_standbys(self, view: View, facts: Facts, lead: Lead) -> None:
+        self.standing = self.standing._replace(lead=lead)
+        self._verb = ""  # a primary is never rebuilt
+        record = view.record
+        if record is None or record.timeline < self._timeline:  # deleted or restored, or the archive had that timeline
+            lineage = record.lineage if record and record.primary == self.node else self._cluster.make_token()
+            renewed = Record(self.node, timeline=self._timeline, lineage=lineage, system=facts.system)
+            if record:
+                await self._cluster.commit(record, record)
+            await self._cluster.commit(record, renewed)
+            await self._server.set_lineage(lineage)
+        elif record.primary != self.node:
+            self.failure = f"the record names {record.primary} as the primary"
+        else:
+            await self._server.keep_slots(view.nodes, view.peers.keys(), None)
+            await self._list.maintain(view, record, facts, self.copies)
+            if not lead.is_rewindable and any(each.is_diverged for each in view.peers.values()):
+                await self._server.checkpoint()
+
+    # Steps of a standby
+
+    async def _follow(self, view: View, facts: Facts) -> None:
+        record, leader = view.record, _find_lead(view)
+        if facts.mode is Mode.PRIMARY:
+            await self._server.set_lineage("")  # it may have taken writes, which must not be rewound
+            if view.is_managed:
+                await self._stop_server()
+            raise StepError("it was promoted outside the cluster")
+        if record is None:
+            await self._claim(view, facts)
+            return
+        if self._following and (record.timeline, bool(record.ballot)) > (self._following, False):
+            self._following = 0
+        if facts.mode is Mode.REPAIRING:
+            return
+        if self._verb == REBUILD or facts.mode is Mode.EMPTY:
+            await self._copy(view, is_precious=self._verb == REBUILD)
+        elif record.system not in ("", facts.system) and facts.system:
+            raise StepError("its data directory has another database, so it needs a rebuild")
+        elif facts.mode is Mode.REWOUND:
+            await self._complete_rewind(view, facts)
+        elif facts.mode is Mode.STOPPED:
+            await self._start_standby(view, record, facts)
+        elif facts.mode is Mode.SILENT:
+            self._note(facts.note or "its server is starting, or does not answer")
+            self.standing = self.standing._replace(is_usable=self._final is not None)
+            self._answer(record, self._final)
+        elif self._verb == RESTART or (facts.needs_restart and view.is_managed):
+            await self._restart_standby(view, record)
+        elif not self._following:
+            await self._attach(view, record, facts)
+        else:
+            self.standing = self.standing._replace(is_usable=True)
+            if leader and leader.lead and leader.lead.start.timeline == self._following:
+                await self._server.follow(leader)
+                await self._server.keep_slots(view.nodes, view.peers.keys(), leader.lead)
+                if not facts.is_streaming and facts.flushed < leader.lead.oldest:
+                    await self._copy(view, is_precious=False)
+
+    async def _claim(self, view: View, facts: Facts) -> None:
+        """Write the first record, if this node has the only database, and no cluster has used that."""
+        is_complete = view.nodes - {self.node} <= view.peers.keys()
+        if facts.is_original and is_complete and not any(each.has_data for each in view.peers.values()):
+            token = self._cluster.make_token()
+            await self._cluster.commit(None, Record(self.node, lineage=token, system=facts.system, ballot=token))
+        else:
+            raise StepError("no record names the node with the current data")
+
+    def _answer(self, record: Record, end: Position | None) -> None:
+        self.standing = self.standing._replace(end=end, ballot=record.ballot if end else "")
+
+    async def _start_standby(self, view: View, record: Record, facts: Facts) -> None:
+        self._following, now = 0, self._cluster.now()
+        if self._final:
+            self.standing = self.standing._replace(is_usable=True)
+            self._answer(record, self._final)
+            await self._cluster.publish(self.standing, is_eligible=self._is_eligible(view, facts))
+        is_awaited = self._final is not None and (record.ballot or record.primary != self.node) and not self._error
+        if view.is_managed and (is_awaited or now >= self._start_at):
+            if self._error:
+                self._final = None
+            self._start_at, self._changed_at, self._error = now + _START_PAUSE, now, "its server does not start"
+            await self._server.start()
+        elif self._error or not view.is_managed:
+            self._final = None
+            raise StepError(facts.note or self._error or "its server has stopped")
+
+    async def _restart_standby(self, view: View, record: Record) -> None:
+        self.standing = self.standing._replace(is_usable=True, is_leaving=True)
+        is_counted = self.node in record.standbys and _find_lead(view)
+        if not (self._verb and is_counted and self._cluster.now() < self._ordered_at + _PEER_SECONDS):
+            await self._stop_server()
+            self._start_at = -float("inf")
+            if self._verb:
+                self._finish_order()
+
+    async def _attach(self, view: View, record: Record, facts: Facts) -> None:
+        """Answer an election, and afterwards follow its winner, or rewind."""
+        self._error, self._final = "", None
+        self.standing = self.standing._replace(is_usable=True)
+        await self._server.follow(None)
+        end = await self._server.read_end() if await self._server.is_detached() else None
+        self._answer(record, end and end.position)
+        if not (leader := _find_lead(view)) or not leader.lead:
+            return
+        if end is None:
+            self._note("it is replaying its log")
+        elif end.position.leads_to(leader.lead.start):
+            # An outdated CIB could name a former primary, which must not get this node's confirmations.
+            await self._cluster.commit(record, record)
+            await self._server.set_lineage(record.lineage)
+            self._answer(record, None)
+            self._following, self._has_lost = record.timeline, False
+            await self._server.follow(leader)
+        elif not view.is_managed:
+            self._note("its data has diverged from the primary's")
+        elif not end.is_exact:
+            await self._stop_server()  # a restart finds the end of the last whole record
+            self._start_at = -float("inf")
+        elif facts.lineage != record.lineage or end.position.timeline >= record.timeline:
+            await self._server.set_lineage("")
+            raise StepError("it may have commits that the primary lacks, so it needs a rebuild")
+        else:
+            self.standing = self.standing._replace(is_diverged=True, note="it is about to be rewound")
+            if leader.lead.is_rewindable and self.node not in record.members:
+                await self._cluster.commit(record, record)
+                await self._stop_server()
+                self._cluster.log(f"rewinding from {record.primary}")
+                self._start_at = -float("inf")
+                await self._server.rewind(leader, record.timeline)
+
+    async def _complete_rewind(self, view: View, facts: Facts) -> None:
+        """Let a rewound server replay the log of its source. With any other, it might never become consistent."""
+        leader = _find_lead(view)
+        self._note("it is replaying the primary's log after a rewind")
+        if not (leader and leader.lead and view.is_managed):
+            return
+        if leader.lead.start.timeline != facts.rewound_for or facts.flushed < leader.lead.oldest:
+            await self._copy(view, is_precious=False)
+        else:
+            await self._server.follow(leader)
+            await self._server.start()
+            self._changed_at = self._cluster.now()
+
+    async def _copy(self, view: View, *, is_precious: bool) -> None:
+        record, leader = view.record, _find_lead(view)
+        self.standing = self.standing._replace(is_leaving=True)
+        if not (record and leader):
+            raise StepError("it needs a copy of the database, and waits for a primary")
+        is_due = is_precious or (view.is_managed and self._cluster.now() >= self._copy_at)
+        if self.node in record.members or not is_due:
+            self._note(self.standing.note or "it needs a copy of the database")
+            return
+        await self._cluster.commit(record, record)
+        await self._stop_server()
+        self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
+        self._final = None
+        self._cluster.log(f"copying the database from {record.primary}")
+        try:
+            await self._server.copy(leader, is_precious=is_precious)
+        finally:
+            if is_precious:
+                self._finish_order()
+
+
+def _find_lead(view: View) -> Standing | None:
+    """Return the standing of the recorded primary, if that is running on the recorded timeline."""
+    record = view.record
+    leader = view.peers.get(record.primary) if record and not record.ballot else None
+    return leader if record and leader and leader.lead and leader.lead.start.timeline == record.timeline else None
+
+
+def _select_sources(record: Record, voters: Mapping[str, Standing]) -> Mapping[str, Standing]:
+    """Return the voters whose log the winner must have. A stopped one cannot send it, so it counts only if needed."""
+    serving = {node: each for node, each in voters.items() if not each.is_leaving}
+    return serving if record.is_decisive(serving) else voters

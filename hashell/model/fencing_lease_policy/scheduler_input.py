@@ -17,6 +17,7 @@ from hashell.model.fencing_lease_policy.early_failover import (
     rewrite_as_succeeded,
     stopping_histories,
 )
+from hashell.model.fencing_lease_policy.elections import find_deposed, find_self_protecting, select_histories
 from hashell.model.fencing_lease_policy.eligibility import coverage_of
 from hashell.model.fencing_lease_policy.overrides import Overrides
 from hashell.model.fencing_lease_policy.pending_stops import avoid_stopping_instances
@@ -53,6 +54,8 @@ class SchedulerInputPreparer:
         self._uses_unfencing = False
         self._movable: frozenset[str] = frozenset()
         self._exempt: frozenset[str] = frozenset()  # by their `requires`, even if they are stateful
+        self.self_protecting: frozenset[str] = frozenset()  # these wait only for the end of the fencing hold
+        self.released: frozenset[int] = frozenset()  # the nodes for which the last input has allowed for that
         self._strict = False  # any failure can cause fencing
 
     def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
@@ -73,6 +76,14 @@ class SchedulerInputPreparer:
         avoid_stopping_instances(cib)
         count_promoted_in_maintenance(cib)
         return [(node, resource) for node, resource in named if resource in self._movable]
+
+    def release(self, cib: _Element, node_ids: Collection[int]) -> None:
+        """Show the electing primaries and their addresses as stopped on nodes whose lease and hold have ended."""
+        self.released = frozenset(node_ids)
+        if node_ids and is_true(cib.get("have-quorum")):
+            self.analyse_configuration(cib)
+            for history in select_histories(cib, node_ids, self.self_protecting):
+                rewrite_as_succeeded(history, "stop")
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
         """Let eligible resources fail over before fencing, by setting requires=quorum in the scheduler's input.
@@ -127,7 +138,8 @@ class SchedulerInputPreparer:
         sound = [state for state in states if gone and state.get("id") not in doubtful]
         here = {each.get("id") for state in sound for each in active_histories(state)}
         here &= (self._movable | self._exempt) if with_stateful else self._movable
-        return [each for each in gone if each.get("id") in here]
+        deposed = [each for state in lost for each in find_deposed(cib, state)]
+        return [each for each in gone if each.get("id") in here] + deposed
 
     def analyse_configuration(self, cib: _Element) -> None:
         """Compute and cache which resources may fail over before fencing, if the configuration has changed.
@@ -146,6 +158,7 @@ class SchedulerInputPreparer:
         has_fencing = is_fencing_enabled(CibQuery(cib))
         self._movable = frozenset(find_early_failover_candidates(cib) if has_fencing else ())
         self._exempt = frozenset(find_fencing_exempt(cib) if has_fencing else ())
+        self.self_protecting = find_self_protecting(cib)
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
 

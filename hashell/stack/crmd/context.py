@@ -145,6 +145,11 @@ class Context:
         """The ids of the lost nodes whose fencing lease has expired; empty unless all peers support leases."""
         return self.expired_leases if self.peers.all_support_plans() else frozenset()
 
+    @property
+    def urgent_resources(self) -> frozenset[str]:
+        """The resources that may start before a lost node is fenced, because its lease has expired."""
+        return self.input_preparer.covered if self.expired_lease_node_ids else frozenset()
+
     def is_lease_expired(self, name: str) -> bool:
         """Return whether the DC may treat a lost node's fencing lease as expired."""
         peer = self.peers.get(name)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.election import read_record
 from hashell.model.query.agent import read_agent
 from hashell.model.replica_list import (
     DC_VERSION,
@@ -167,10 +168,19 @@ def is_outdated(ws: WorkingSet, instance: Resource, node: Node) -> bool:
     """Return whether the list of current replicas bans the promotion of a clone's instance on a node."""
     clone = instance.top()
     if (listed := read_list(ws, clone)) is None:
-        return False
+        return role_of(instance, True) == Role.PROMOTED and _is_deposed(ws, clone, node)
     if node.name in listed:
         return is_withheld(ws, clone, node)
     return not (find_primary(ws, clone) is instance and find_healthy_node(instance) is node)
+
+
+def _is_deposed(ws: WorkingSet, clone: Resource, node: Node) -> bool:
+    """Return whether another running primary has been elected, as when a lost node returns without being fenced."""
+    if len(promoted := _list_promoted(clone)) < 2:
+        return False
+    record = next(filter(None, (read_record(ws.cib, name) for name in list_primitives(clone))), None)
+    others = (each.name for each in map(find_healthy_node, promoted) if each is not None and each is not node)
+    return record is not None and record.primary in others
 
 
 def find_fixed_hosts(ws: WorkingSet, bundle: Resource) -> dict[str, str]:

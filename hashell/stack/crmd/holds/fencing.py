@@ -115,6 +115,17 @@ class FencingHold(HoldRule):
     def _has_time_left(self, peer: Peer) -> bool:
         return not peer.away.is_decided and self._ctx.now < self._compute_deadline(peer)
 
+    def list_overdue(self) -> frozenset[int]:
+        """Return the ids of the lost nodes that have no quorum, no lease, and no time left to return unfenced."""
+        lost = (peer for peer in self._ctx.peers.all() if peer.away.since is not None and self._ctx.has_third_vote)
+        return self._ctx.expired_lease_node_ids & {peer.node_id for peer in lost if not self._has_time_left(peer)}
+
+    @property
+    def frees_election(self) -> bool:
+        """Whether a hold has ended since the last scheduler input, so that an election need not await the fencing."""
+        preparer = self._ctx.input_preparer
+        return bool(preparer.self_protecting) and not self.list_overdue() <= preparer.released
+
     def _find_obstacle(self, peer: Peer, cib: etree._Element) -> HoldEnd | None:
         """Return why a lost node's fencing must not wait, or None if it may."""
         ctx = self._ctx

@@ -205,6 +205,11 @@ def note_reports(draft: DcDraft) -> None:
         draft.failed_probes = FailedProbes.of(draft.cib, is_frozen=ctx.options.no_quorum_policy == "freeze")
 
 
+def release_elections(draft: DcDraft) -> None:
+    """Let the clones that elect their primary fail over from the nodes whose lease and fencing hold have ended."""
+    draft.preparer.release(draft.cib, draft.te.fencing_hold.list_overdue())
+
+
 def delete_false_remotes(draft: DcDraft) -> None:
     for name in draft.false_remotes:
         path = f"//lrm_resource[@id={xpath_literal(name)} and @type='remote']"
@@ -264,6 +269,7 @@ PASSES: dict[Phase, tuple[Callable[[DcDraft], object], ...]] = {
         note_reports,
         lambda draft: draft.presumed.mark(draft.cib),
         *RECOVERY_PASSES,
+        release_elections,
     ),
     Phase.WRITE: (
         delete_false_remotes,

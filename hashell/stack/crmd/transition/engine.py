@@ -5,7 +5,7 @@ See docs/protocols/daemons.md 3.9 for aborts and limits.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from functools import partial
 
 from lxml import etree
@@ -128,7 +128,7 @@ class TransitionEngine:
         self.interlocks.add_orderings(graph)
         self.overlap.forget_finished()
         self.overlap.is_recovering |= any(action.removes_node for action in graph.actions.values())
-        graph.prioritize(self.failing, self._get_urgent_resources(), self._aging.get_age)
+        graph.prioritize(self.failing, self.ctx.urgent_resources, self._aging.get_age)
         for action in self.slow_remotes.find_repeated_starts(graph):
             graph.confirm(action)
             graph.fail(action)
@@ -145,10 +145,7 @@ class TransitionEngine:
             EventId.TRANSITION_STARTED.create(transition=graph.id, actions=len(graph.actions), input=graph.source),
         )
         self.advance()
-
-    def _get_urgent_resources(self) -> Collection[str]:
-        """Return the resources that may start before a lost node is fenced, because its lease has expired."""
-        return self.ctx.input_preparer.covered if self.ctx.expired_lease_node_ids else ()
+        self._free_elections()
 
     def _release(self, actions: list[Action]) -> None:
         """Fire a fencing that was held back, and its preparations.
@@ -161,6 +158,11 @@ class TransitionEngine:
             self.replicas.remove_lost(self.graph, self.fencing_hold.nodes)
             self.graph.release(filter(self.owns, actions))
             self.advance()
+            self._free_elections()
+
+    def _free_elections(self) -> None:
+        if self.fencing_hold.frees_election:
+            self.restart("Fencing hold ended")
 
     def recheck_delay(self) -> float:
         """Return the seconds until the DC must rerun the scheduler even if no event occurs.
@@ -357,7 +359,7 @@ class TransitionEngine:
             return False
         if not self.ctx.have_quorum and self.graph.is_past_abort(action):
             return False
-        if self._aging.must_yield(action, self.graph) and action.resource_id not in self._get_urgent_resources():
+        if self._aging.must_yield(action, self.graph) and action.resource_id not in self.ctx.urgent_resources:
             return False
         return self.throttle.allows(action, self.graph.charges, self.graph.migration_limit)
 

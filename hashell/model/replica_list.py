@@ -97,6 +97,13 @@ def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[st
     return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)
 
 
+def find_electing(query: CibQuery, resource: str) -> str:
+    """Return the primitive of a clone, given either's id, if its agent keeps its own election. Otherwise, return ""."""
+    clone = _find_clone(query.root, resource)
+    primitives = () if clone is None else clone.iter("primitive")
+    return next((each.get("id", "") for each in primitives if profile_of(query.agent(each)).keeps_election), "")
+
+
 def has_one_primary(query: CibQuery, clone: etree._Element) -> bool:
     """Return whether a clone or bundle has one primary among several interchangeable instances."""
     if clone.tag == "bundle":

@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
+import os
+
+from lxml import etree
+
 from hashell.client.diagnostics import failed
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
+from hashell.model import election
 from hashell.model.cib.hidden_parts import require_visible
-from hashell.model.data_records import RecordReader, find_holders, list_outdated
-from hashell.model.replica_list import has_one_primary, read_hosts
+from hashell.model.data_records import RecordReader, find_holders, list_outdated, list_pairs
+from hashell.model.replica_list import find_electing, has_one_primary, read_hosts
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import PRIMARY_SCORE, find_last_primary, has_lost_election, is_held
+from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.board_builder import build_board
 
 
 def force_promotion(cib: Cib, resource: str, node: str) -> None:
     """Make the records of a clone name only `node` as current. Raises HashellError if that is impossible or needless.
 
-    These are the list of current replicas, `pgsql`'s data status, PAF's score, and the bans of DRBD's handler.
+    These are the list of current replicas, the record of an election, `pgsql`'s data status, PAF's score, and the bans
+    of DRBD's handler.
     """
     clone = Cib.top_of(cib.resource(resource))
     name = clone.get("id", "")
@@ -43,6 +50,9 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
     held = [each for each in members if is_held(cib.root, primitives[0], each)]
     if board.maintenance or any(not view.managed for view in board.resources if view.id == name):
         raise failed(f"{name} is not managed, so it cannot be promoted", f"see `why {name}`", reason="not-promotable")
+    if electing := find_electing(cib.query, name):
+        _override_election(cib, board, name, electing, node)
+        return
     records = [each for each in RecordReader(cib.root).read(cib.root).values() if each.resource in primitives]
     listed = {word for record in records if record.is_replica_list for word in record.value.split()}
     listed = listed or {holder for record in records for holder in find_holders(cib.root, record.resource)}
@@ -68,3 +78,26 @@ def force_promotion(cib: Cib, resource: str, node: str) -> None:
             record.element.set("value", "LATEST" if record.key.node == owner else "DISCONNECT")
         elif record.key.kind == "ban":
             detach(record.element)
+
+
+def _override_election(cib: Cib, board: Board, clone: str, primitive: str, node: str) -> None:
+    """Replace or create the record of an electing agent. A stopped clone is accepted, for use after a restore."""
+    running = board.places(clone)
+    # The agent has a score exactly while it would win an election.
+    scores = (key.node for key, _ in list_pairs(cib.root, transient=True) if key.name == f"master-{primitive}")
+    if eligible := sorted(set(scores).intersection(running)):
+        winner = node if node in eligible else eligible[0]
+        message = f"{winner} can be elected with all commits of {clone}, so no write needs to be lost"
+        remedy = f"see `why {clone} {winner}`; to replace the data, first run: resource stop {clone}"
+        raise failed(message, remedy, reason="resource-running")
+    if running and node not in running:
+        raise failed(f"{clone} is not running on {node}", f"see `why {clone} {node}`", reason="resource-not-running")
+    record = election.override_record(election.read_record(cib.root, primitive), node, os.urandom(6).hex())
+    pair = election.find_pair(cib.root, primitive)
+    if pair is None:
+        options, name = cib.section("crm_config"), election.PREFIX + primitive
+        block = options.find(f"*[@id='{election.SET_ID}']")
+        if block is None:
+            block = etree.SubElement(options, "cluster_property_set", id=election.SET_ID)
+        pair = etree.SubElement(block, "nvpair", id=f"{election.SET_ID}-{name}", name=name)
+    pair.set("value", record.format())

@@ -67,7 +67,9 @@ def _actions() -> tuple[Command, ...]:
                 (_RSC, Argument("NODE", "nodes")),
                 "force-promote RESOURCE NODE [-y]\n\nDeclares the replica on NODE current, so that the cluster can "
                 "promote it. Every write that it lacks\nis lost. Use this only if the node with the current data, "
-                "which `why RESOURCE` names, cannot return.\nAsks first; a script needs -y. Waits for the promotion.",
+                "which `why RESOURCE` names, cannot return.\nAsks first; a script needs -y. Waits for the promotion."
+                "\n\nFor ocf:hashell:postgresql, it also names the node to start from after a restore or a major "
+                "upgrade.\nStop the resource before that work, and start it after this command.",
                 changes=True, edits=True, confirmed=True, example="force-promote db-clone node2", needs="cluster",
                 crmsh="new"),
         Command("demote", "actions:run demote", "demote a promotable clone", (_RSC,),

@@ -41,6 +41,10 @@ def force_promotion(session: Session, words: list[str]) -> None:
     risks = Runner(session, action).find_risks()
     baseline = take_baseline(session)
     runner = run_actions(session, action)
+    clone = runner.before.top_of(runner.before.resource(action.subject))
+    if any(runner.before.query.is_stopped(each) for each in clone.iter("primitive")):
+        session.report_result(f"{action.argument} will be promoted after: resource start {clone.get('id')}")
+        return
     if risks:
         session.note(
             f"{action.argument} now counts as the current replica of {action.subject}; "

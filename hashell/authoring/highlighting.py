@@ -11,14 +11,15 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Protocol
 
 from hashell.authoring.partial_input import split_partial_line
-from hashell.grammar.agent_metadata import Parameter, is_fencer_parameter
+from hashell.grammar.agent_metadata import Parameter, agent_attributes, is_fencer_parameter
 from hashell.grammar.checks.builtin_attributes import find_rule_errors
 from hashell.grammar.checks.settings import find_invalid_attributes, find_invalid_defaults, find_invalid_parameters
 from hashell.grammar.syntax_tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
 from hashell.grammar.tokenizer import LogicalLine, Word, logical_lines
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.model.query.agent import is_fence_agent
+from hashell.model.query.agent import Agent, is_fence_agent
+from hashell.model.workloads import profile_of
 
 _KEYWORDS = (
     "params", "meta", "utilization", "operations", "op", "op_params", "op_meta", "rule", "attributes", "docker",
@@ -198,7 +199,8 @@ class LineHighlighter:
         parameters = self._known.parameters(words[2].text) if named else None
         if parameters is None:
             return
-        section = "params"
+        section, agent = "params", agent_attributes(words[2].text)
+        prefixes = profile_of(Agent(agent["class"], "", agent["type"])).open_prefixes
         for word in words[3:]:
             lowered = word.text.lower()
             if lowered in ("params", "meta", "utilization", "op", "operations"):
@@ -209,6 +211,7 @@ class LineHighlighter:
                 and equals
                 and name != "description"
                 and name[:1] not in "$@"
+                and not name.startswith(prefixes)
                 and not (is_fence_agent(words[2].text) and is_fencer_parameter(name))
                 and (name.replace("-", "_") not in parameters and name not in parameters)
             ):

@@ -26,6 +26,8 @@ SECRET_PARAMETERS = (
     "*community", "erlang_cookie", "hexadecimal_kg", "*pass", "*_pw", "*psk", "*pwd", "*rootpw", "*token", "*webhook",
     "*webhook_url",
 )  # fmt: skip
+#: Ends a name, such as PostgreSQL's password_encryption, whose value is only a method.
+_METHOD = "_encryption"
 HIDDEN = "******"
 SHORTEST_MASK = "***"
 #: The value that the CIB has for a parameter whose real value is in files on the nodes.
@@ -52,6 +54,8 @@ _FORMS = (
     ("-", rf"""(?:^|[\s"'=])--?[\w-]*?(?:pass(?:word|wd|phrase)?|pwd|secret|token|api-?key)[ \t]+{_WORD}"""),
     ("#", r"(?m:^)[ \t]*#[^\n]*?passw\w*:[ \t]*(\S+)"),  # a comment
     (" '", r"(?:password|identified by) ('[^'\n]*')"),
+    ("radiussecrets", r"""radiussecrets=((?:\\?"[^"\n]*"){2,})"""),  # a list in pg_hba.conf, whose quotes are doubled
+    ('"', r""" \\?"(?:ldapbindpasswd|radiussecrets)=([^"\\\n]+)"""),  # an option there that is quoted as a whole
     ("authorization", r"""authorization["']?[:=][ \t]*["']?(?:bearer|basic|token)[ \t]+([^\s"'<>`]+)"""),
     ("ipmitool", rf"ipmitool\b[^\n]*?[ \t](?-i:-P)[ \t]*{_WORD}"),
     (" -p", rf"\b(?:mysql|mariadb)[\w-]*[ \t](?:[^\n]*?[ \t])?(?-i:-p){_WORD}"),
@@ -82,7 +86,7 @@ _Span = tuple[int, int]
 @lru_cache(maxsize=1024)
 def is_secret(name: str) -> bool:
     """Return whether a parameter with this name holds a secret."""
-    return any(fnmatchcase(name.lower(), glob) for glob in SECRET_PARAMETERS)
+    return any(fnmatchcase(name.lower(), glob) for glob in SECRET_PARAMETERS) and not name.endswith(_METHOD)
 
 
 def has_secrets(cib: _Element) -> bool:
@@ -434,10 +438,10 @@ def _search(pattern: str, text: str) -> list[_Span]:
 
 
 def _is_harmless(label: str, value: str) -> bool:
-    """Return whether an assignment only resembles that of a secret: a file's path, or Corosync's token timeout."""
+    """Return whether an assignment only resembles that of a secret: a path, a method, or Corosync's token timeout."""
     label = label.lower().rstrip(" \t=:\"'")
     is_timeout = label.endswith("token") and re.fullmatch(r"\d{1,6}(?:ms)?[).,]*", value) is not None
-    return is_timeout or label.endswith("file")
+    return is_timeout or label.endswith(("file", _METHOD))
 
 
 def _replace(text: str, spans: Iterable[_Span], mask: Callable[[str], str] | None = None) -> str:

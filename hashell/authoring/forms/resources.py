@@ -26,7 +26,7 @@ from hashell.model.options.resources import GUEST_OPTIONS, OPERATION_OPTIONS
 from hashell.model.query import Agent, CibQuery
 from hashell.model.secrets import HIDDEN, is_secret, redact_configuration
 from hashell.model.values.durations import parse_interval
-from hashell.model.workloads import PROFILES
+from hashell.model.workloads import PROFILES, profile_of
 
 # Fence agent parameters that the fencer supplies itself.
 _FENCER_PARAMETERS = ("action", "port", "plug", "method", "nodename")
@@ -132,6 +132,7 @@ def _parameters(
     config: Configuration, element: Element, agent: Agent, info: AgentInfo, nodes: tuple[Choice, ...]
 ) -> Iterator[Slot]:
     tag, fence = "instance_attributes", agent.is_fencing
+    prefixes = profile_of(agent).open_prefixes
     given = _own_values(element, tag)
     inherited = _find_inherited(config.query, element)
     former = {p.former for p in info.parameters.values() if p.former}
@@ -156,10 +157,12 @@ def _parameters(
             yield Slot(field, Pair(tag, option.name))
     for name in given:
         if name not in named:
-            about = "not known to its agent" if not info.partial else "a parameter of its agent"
+            is_valid = info.partial or name.startswith(prefixes)
+            about = "a parameter of its agent" if is_valid else "not known to its agent"
             yield Slot(_mask_if_secret(Field(name, about), given), Pair(tag, name))
-    if info.partial:
-        yield pairs_slot("others", "parameters of its agent: name=value …", "params", tag, [*named, *given], first=True)
+    if info.partial or prefixes:
+        forms = " ".join(f"{prefix}…=value" for prefix in prefixes) or "name=value …"
+        yield pairs_slot("others", f"parameters of its agent: {forms}", "params", tag, [*named, *given], first=True)
 
 
 def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:

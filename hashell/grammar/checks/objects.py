@@ -62,6 +62,7 @@ from hashell.model.values import regular_expressions
 from hashell.model.values.durations import interval_ms, parse_interval
 from hashell.model.values.misreadings import check_interval
 from hashell.model.values.scalars import boolean
+from hashell.model.workloads import profile_of
 from hashell.system.distribution import format_install
 
 META_ATTRIBUTES = frozenset(META)
@@ -241,7 +242,7 @@ def _check_parameters(config: Configuration, element: Element, agent: Agent, inf
             element, f'required parameter "{parameter.name}"{about} not defined', f"add params {parameter.name}=…"
         )
     for name in config.query.own_names(element, "instance_attributes"):
-        if not name or name in info.parameters:
+        if not name or name in info.parameters or name.startswith(profile_of(agent).open_prefixes):
             continue
         if agent.is_fencing and is_fencer_parameter(name):
             continue

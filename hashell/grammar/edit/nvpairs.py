@@ -15,6 +15,7 @@ from hashell.model.options.cluster import NEWER_NAMES, is_renamed, list_names
 from hashell.model.secrets import HIDDEN, is_mask, is_redacted_value, is_secret
 from hashell.model.values.ids import sanitize_id
 from hashell.model.values.scores import score, score_text
+from hashell.model.workloads import profile_of
 
 
 def find_pair(owner: Element, tag: str, name: str) -> Element | None:
@@ -92,11 +93,25 @@ def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> b
     return bool(found)
 
 
+def find_setting_owner(cib: Cib, resource: str, name: str, tag: str = "instance_attributes") -> str:
+    """Return the resource that stores a parameter: the named one, but for a server's setting a clone's primitive.
+
+    The primitive's own value would override that of the clone.
+    """
+    element = cib.resource(resource)
+    for primitive in element.iterfind("primitive") if tag == "instance_attributes" else ():
+        is_on_clone = find_pair(element, tag, name) is not None and find_pair(primitive, tag, name) is None
+        if name.startswith(profile_of(cib.query.agent(primitive)).open_prefixes) and not is_on_clone:
+            return primitive.get("id", "")
+    return resource
+
+
 def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = "instance_attributes") -> None:
     """Set a parameter directly on a resource. Raises HashellError.
 
     `tag` can select meta or utilization attributes instead.
     """
+    resource = find_setting_owner(cib, resource, name, tag)
     set_pair(cib, cib.resource(resource), f"{resource}-{tag}", name, value, tag=tag, own_set=True)
 
 
@@ -104,7 +119,7 @@ def delete_parameter(
     cib: Cib, resource: str, name: str, *, tag: str = "instance_attributes", keep: bool = True
 ) -> None:
     """Delete a resource parameter. As with Pacemaker's tools, an emptied set remains unless `keep` is false."""
-    if not delete_pair(cib.resource(resource), tag, name, keep=keep):
+    if not delete_pair(cib.resource(find_setting_owner(cib, resource, name, tag)), tag, name, keep=keep):
         raise object_error(f"{name} of {resource} is not set")
 
 

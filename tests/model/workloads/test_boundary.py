@@ -13,7 +13,7 @@ import hashell
 from hashell.model.workloads import PROFILES
 
 ROOT = Path(hashell.__file__).parent
-OWNERS = ("model/workloads/", "workloads/")
+OWNERS = ("model/workloads/", "workloads/", "ra/postgresql/", "stack/lrmd/postgresql_agent.py")
 ALLOWED = {
     "host code that the layers keep out of hashell.workloads": (
         "ra/replication_links.py", "exporter/collector.py",

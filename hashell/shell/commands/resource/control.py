@@ -290,7 +290,8 @@ def meta(session: Session, words: list[str]) -> None:
 
 
 def param(session: Session, words: list[str]) -> None:
-    _attribute(session, "instance_attributes", "param", words)
+    owner = nvpairs.find_setting_owner(Cib(session.connection.read_cib()), words[0], words[2])
+    _attribute(session, "instance_attributes", "param", [owner, *words[1:]])
 
 
 def utilization(session: Session, words: list[str]) -> None:

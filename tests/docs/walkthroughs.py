@@ -43,6 +43,7 @@ _UNINSTALLING = "docs/operate/uninstalling.md"
 _QUORUM = "docs/operate/quorum.md"
 _BACK = "docs/migrate/back-to-pacemaker.md"
 _POSTGRESQL = "docs/recipes/postgresql.md"
+_POSTGRESQL_HA = "docs/recipes/postgresql-ha.md"
 _PGSQL = "docs/recipes/postgresql-replicated.md"
 _PAF = "docs/recipes/postgresql-paf.md"
 _GALERA = "docs/recipes/galera.md"
@@ -86,6 +87,7 @@ class Walkthrough(Enum):
     BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
+    POSTGRESQL_HA = _list_database_excerpts(_POSTGRESQL_HA)
     PGSQL = (*_list_database_excerpts(_PGSQL), Excerpt(_PGSQL, "Recovering without a standby", "console"))
     PAF = (
         *_list_database_excerpts(_PAF),

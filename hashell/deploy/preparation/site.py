@@ -131,8 +131,9 @@ class Preparation:
     provides_fencing = False
     has_replicas = False
 
-    def __init__(self, site: Site, values: Mapping[str, str]) -> None:
+    def __init__(self, site: Site, values: Mapping[str, str], query: CibQuery | None = None) -> None:
         self.site, self.values = site, values
+        self.query = query  #: the cluster's configuration, if the cluster exists
 
     @property
     def _erased(self) -> list[str]:
@@ -158,6 +159,18 @@ class Preparation:
         """Return the wizard's parameters that come from the hosts."""
         return {}
 
+    def adapt(self, text: str) -> str:
+        """Return the wizard's statements with what its template cannot express."""
+        return text
+
+    def list_replaced(self) -> list[str]:
+        """Return the ids of the existing resources that the wizard replaces."""
+        return []
+
+    def list_advice(self, promoted: str) -> Iterator[Diagnostic]:
+        """Yield notes on how to use the running service. `promoted` is the node of its primary, if it has one."""
+        yield from ()
+
     def list_command(self) -> list[str]:
         """Return the words of a hashell command that configures the cluster in place of the wizard's statements."""
         return []
@@ -176,8 +189,10 @@ class Preparation:
             elif not node.facts.get("systemd"):
                 yield problem(f"{node.name} does not run systemd", "boot it with systemd", reason="systemd-required")
 
-    def check_unmanaged(self, query: CibQuery) -> Iterator[Diagnostic]:
+    def check_unmanaged(self) -> Iterator[Diagnostic]:
         """Yield a problem if the cluster runs the hosts' service already, whatever the resource's id."""
+        if (query := self.query) is None:
+            return
         for primitive in query.primitives():
             program = re.split(r"[@.]", query.agent(primitive).type)[0]
             if program in self.service_agents and next(primitive.iterancestors("bundle"), None) is None:
@@ -237,7 +252,7 @@ def simulate_install(host: Host, names: Sequence[str]) -> tuple[bool, str]:
     return result.returncode == 0, result.stdout.decode(errors="replace")
 
 
-def check_virtual_ip(site: Site, address: str) -> Iterator[Diagnostic]:
+def check_virtual_ip(site: Site, address: str, name: str = "ip") -> Iterator[Diagnostic]:
     """Yield a problem if the address is in use, or outside a node's subnets."""
     hint = "choose an unused address in a subnet of all nodes"
     holders = [
@@ -246,11 +261,13 @@ def check_virtual_ip(site: Site, address: str) -> Iterator[Diagnostic]:
         if any(ip_interface(own).ip == ip_address(address) for own in node.facts.list_values("address"))
     ]
     if outside := [node.name for node in site.nodes if node.find_interface(address) is None]:
-        yield problem(f"ip={address} is in no subnet of {', '.join(outside)}", hint, reason="wrong-network")
+        yield problem(f"{name}={address} is in no subnet of {', '.join(outside)}", hint, reason="wrong-network")
     elif holders:
-        yield problem(f"ip={address} is already an address of {holders[0]}", hint, reason="address-in-use")
+        yield problem(f"{name}={address} is already an address of {holders[0]}", hint, reason="address-in-use")
     elif is_used(address):
-        yield problem(f"ip={address} is in use: another host answers at that address", hint, reason="address-in-use")
+        yield problem(
+            f"{name}={address} is in use: another host answers at that address", hint, reason="address-in-use"
+        )
 
 
 def check_service_port(site: Site, addresses: Mapping[str, str], port: int, program: str) -> Iterator[Diagnostic]:

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from hashell.deploy.preparation.postgresql import PostgresqlPaf
+from hashell.deploy.preparation.postgresql.paf import PostgresqlPaf
 from hashell.deploy.preparation.tasks import describe_stages
 from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
 from tests.docs.walkthroughs import REPO

@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.authoring.wizards import load_wizard
-from hashell.deploy.preparation import postgresql
+from hashell.deploy.preparation.postgresql import instances
 from hashell.model.query import CibQuery
 from hashell.shell.commands.cluster.preparation import Job
 from tests.deploy.preparation.sites import StubHost, build_site
@@ -16,7 +16,7 @@ NFS = {"disk": "/dev/vdb", "clients": "192.0.2.0/24"}
 
 @pytest.fixture(autouse=True)
 def no_apt(monkeypatch):
-    monkeypatch.setattr(postgresql, "simulate_install", lambda host, names: (True, "Inst postgresql-17 "))
+    monkeypatch.setattr(instances, "simulate_install", lambda host, names: (True, "Inst postgresql-17 "))
 
 
 def list_refusals(wizard, given, resources):

@@ -41,6 +41,9 @@ class Recipe:
 
 
 RECIPES = {
+    "postgresql": Recipe(
+        Walkthrough.POSTGRESQL_HA, PostgresqlStore, "postgresql", synchronous=True, nodes=3, wizard="postgresql-ha"
+    ),
     "pgsql": Recipe(Walkthrough.PGSQL, PostgresqlStore, "postgresql", synchronous=True),
     "paf": Recipe(
         Walkthrough.PAF,

@@ -21,7 +21,10 @@ ALLOWED = {
     "tools and commands for one workload": (
         "agenttools/drbd_fence_peer.py", "agenttools/drbd_state.py", "shell/commands/resource/rebuild.py",
     ),
-    "wizards for one workload": ("deploy/preparation/nfs.py", "deploy/preparation/postgresql.py"),
+    "wizards for one workload": (
+        "deploy/preparation/nfs.py", "deploy/preparation/postgresql/adoption.py", "deploy/preparation/postgresql/ha.py",
+        "deploy/preparation/postgresql/instances.py",
+    ),
     "help text": ("shell/command_definitions/resource.py",),
     "log parsing": ("analysis/doubts.py", "history/evidence.py", "history/log_clues.py"),
     "secret redaction, which knows the clients' command lines": ("model/secrets.py",),

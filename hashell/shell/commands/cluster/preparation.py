@@ -13,7 +13,8 @@ from hashell.deploy.polling import attempts
 from hashell.deploy.preparation.fencing import Ipmi, Redfish, Sbd
 from hashell.deploy.preparation.nfs import NfsDrbd
 from hashell.deploy.preparation.nginx import Nginx
-from hashell.deploy.preparation.postgresql import PostgresqlPaf
+from hashell.deploy.preparation.postgresql.ha import PostgresqlHa
+from hashell.deploy.preparation.postgresql.paf import PostgresqlPaf
 from hashell.deploy.preparation.site import Preparation, Site, problem
 from hashell.deploy.preparation.tasks import describe_stages, run_stages
 from hashell.deploy.prerequisites import refuse
@@ -23,13 +24,16 @@ from hashell.grammar.tokenizer import words_as_line
 from hashell.health.results import State
 from hashell.health.runner import check_health
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.election import read_record
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method, is_fencing_enabled
+from hashell.model.workloads import profile_of
 from hashell.operations.commit import commit_workspace
 from hashell.operations.goals import Goal
 from hashell.operations.goals import State as GoalState
 from hashell.operations.wait import take_baseline, wait_for_transition
+from hashell.shell.commands.cluster.paf_conversion import replace_paf, stop_paf
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
 from hashell.shell.dispatch import run_line
@@ -41,6 +45,7 @@ _PREPARATIONS: dict[str, type[Preparation]] = {
     "fencing-ipmi": Ipmi,
     "sbd": Sbd,
     "nginx": Nginx,
+    "postgresql-ha": PostgresqlHa,
     "postgresql-paf": PostgresqlPaf,
     "nfs-drbd": NfsDrbd,
 }
@@ -56,9 +61,9 @@ class Job:
 
     def __init__(self, wizard: Wizard, given: Mapping[str, str], site: Site, query: CibQuery | None) -> None:
         self.name = wizard.name
-        self.preparation = _PREPARATIONS[wizard.preparation](site, wizard.values(given))
+        self.preparation = _PREPARATIONS[wizard.preparation](site, wizard.values(given), query)
         self.preparation.inspect()
-        self.text = wizard.generate({**self.preparation.derive_values(), **given})
+        self.text = self.preparation.adapt(wizard.generate({**self.preparation.derive_values(), **given}))
         self.command = self.preparation.list_command()
         statements = CrmParser().parse_text(self.text).check()
         self.primitives = {each.id: each.element for each in statements if each.keyword == "primitive"}
@@ -66,11 +71,12 @@ class Job:
         self.is_configured = query is not None and self._is_configured(query)
         if query is not None and self.is_configured:
             self.findings = [] if self.command else list(self._compare(query))
-        elif query is not None and (managed := list(self.preparation.check_unmanaged(query))):
+        elif managed := list(self.preparation.check_unmanaged()):
             self.findings = managed
         else:
             self.findings = list(self.preparation.check_distribution()) or self.preparation.list_problems()
             ids = set() if query is None else {each.get("id") for each in query.root.iterfind("configuration//*")}
+            ids -= set(self.preparation.list_replaced())
             if taken := [each.id for each in statements if each.id in ids and each.keyword != "property"]:
                 message = f"{self.name}: the configuration already has {', '.join(taken)}"
                 self.findings.append(problem(message, "choose another id with id=", reason="id-in-use"))
@@ -78,15 +84,18 @@ class Job:
     def _is_configured(self, query: CibQuery) -> bool:
         if self.command:
             return any(query.agent(each).type == "fence_sbd" for each in query.primitives())
-        return self.primitives.keys() <= {each.get("id") for each in query.primitives()}
+        kept = {each.get("id") for each in query.primitives()} - set(self.preparation.list_replaced())
+        return self.primitives.keys() <= kept
 
     def _compare(self, query: CibQuery) -> Iterator[Diagnostic]:
         """Yield a problem for each parameter that the existing resources do not have as the wizard would set it."""
         for existing in (each for each in query.primitives() if each.get("id") in self.primitives):
             name, actual = existing.get("id", ""), query.parameters(existing)
+            settings = profile_of(query.agent(existing)).open_prefixes
             for pair in self.primitives[name].iterfind("instance_attributes/nvpair"):
                 key, value = pair.get("name", ""), pair.get("value", "")
-                if actual.get(key) != value and key not in ("pcmk_delay_base", "password"):
+                is_free = key in ("pcmk_delay_base", "password") or key.startswith(settings)
+                if actual.get(key) != value and not is_free:
                     yield problem(
                         f"{name} exists with {key}={actual.get(key, '')}, but the wizard would set {value}",
                         f"a wizard changes no existing resource: use `configure edit {name}`",
@@ -106,6 +115,8 @@ class Job:
         if self.is_configured:
             yield f"{self.name} is configured already, so there is nothing to do"
             return
+        if replaced := self.preparation.list_replaced():
+            yield f"cluster: stop {replaced[0]}, which the commit replaces"
         yield from describe_stages(self.preparation.plan())
         if self.command:
             yield f"cluster: hashell {shlex.join(self.command)}"
@@ -155,6 +166,7 @@ def run_with_preparation(session: Session, wizard: Wizard, given: Mapping[str, s
 def _check(session: Session, wizard: Wizard, given: Mapping[str, str]) -> Job:
     job = Job(wizard, given, read_site(session), session.cib().query)
     refuse(job.problems)
+    session.warn_once(*job.warnings)
     return job
 
 
@@ -170,14 +182,22 @@ def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, st
     confirmed = {*session.confirmed}
     session.end_line()  # the preparation can take hours
     session.confirmed.update(confirmed)
-    run_stages(session.tell, job.preparation.site.hosts, job.preparation.plan())
-    if not job.command:
-        try:
+    preparation = job.preparation
+    installation, *stages = preparation.plan()
+    try:
+        if isinstance(preparation, PostgresqlHa) and preparation.paf:
+            run_stages(session.tell, preparation.site.hosts, [installation])
+            primary = stop_paf(session, preparation)
+            run_stages(session.tell, preparation.site.hosts, stages)
+            replace_paf(session, preparation, job.text, primary)
+            return job
+        run_stages(session.tell, preparation.site.hosts, [installation, *stages])
+        if not job.command:
             space = session.workspace
             space.apply(space.parser.parse_text(job.text, f"({job.name})").check(), Mode.CREATE)
             commit_workspace(session, space, last=True)
-        finally:
-            session.drop_workspace()
+    finally:
+        session.drop_workspace()
     return job
 
 
@@ -199,6 +219,8 @@ def _wait_for_service(session: Session, job: Job) -> ExitCode:
     board = session.board()
     places = (f"{name} on {' '.join(sorted(board.places(name))) or 'no node'}" for name in job.primitives)
     session.note(f"{job.name}: running {', '.join(places)}")
+    promoted = (record.primary for name in job.primitives if (record := read_record(session.cib().root, name)))
+    session.tell(*job.preparation.list_advice(next(promoted, "")))
     return ExitCode.OK
 
 

@@ -155,7 +155,7 @@ class Preflight:
         self.has_fencing_wizard |= job.preparation.provides_fencing
         self._problems += job.problems
         if not self._problems:
-            self._session.tell(*job.warnings)
+            self._session.warn_once(*job.warnings)
             yield from job.describe()
 
 

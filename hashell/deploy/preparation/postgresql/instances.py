@@ -1,16 +1,14 @@
-"""Preparation of the nodes for PostgreSQL with PAF: one primary, and a copy of it on every other node."""
+"""What the PostgreSQL wizards share: finding the nodes' databases, and choosing the one that becomes the primary."""
 
 from __future__ import annotations
 
 import re
-import secrets
 import shlex
 from collections.abc import Iterator
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line
 from hashell.deploy.preparation.site import (
-    TOOLS,
     Facts,
     Preparation,
     check_service_port,
@@ -20,11 +18,13 @@ from hashell.deploy.preparation.site import (
     problem,
     simulate_install,
 )
-from hashell.deploy.preparation.tasks import Call, Command, File, Stage, Task
+from hashell.deploy.preparation.tasks import Command
 from hashell.model.diagnostics import Diagnostic
 
-#: Marks a base backup of this wizard until the server first starts from it.
-_LABEL = "hashell-wizard"
+GUARD_FILE = "/etc/systemd/system/hashelld.service.d/paf.conf"
+DEFAULT_PORT = "5432"
+#: Marks a base backup of the PAF wizard until the server first starts from it.
+LABEL = "hashell-wizard"
 # Objects that users create have numbers from 16384. The first bytes of pg_control identify the database system.
 _READ_INSTANCE = f"""
 dpkg-query -W -f '${{db:Status-Status}} ${{Package}}\\n' 'postgresql-[0-9]*' 2>/dev/null
@@ -40,7 +40,7 @@ pg_lsclusters --no-header 2>/dev/null | while read -r version name port status o
     find base -regex '.*/[0-9]+' | awk -F/ '$NF >= 16384 {{ print "data yes"; exit }}'
     test -n "$(ls pg_tblspc)" && echo "tablespaces yes"
     test -e standby.signal && echo "standby yes"
-    grep -qsx 'LABEL: {_LABEL}' backup_label && echo "copy yes"
+    grep -qsx 'LABEL: {LABEL}' backup_label && echo "copy yes"
     grep -soE '^(listen_addresses|primary_conninfo|primary_slot_name|synchronous_standby_names)' postgresql.auto.conf |
         sed 's/^/override /'
 done
@@ -48,55 +48,21 @@ done
 # The place of a standby's copy is the primary's data directory, which need not be the standby's own.
 _READ_TARGET = """
 mountpoint -q {data} && echo "mounted yes"
-test -n "$(ls -A {data})" && echo "occupied yes"
+test -n "$(ls -AI lost+found {data})" && echo "occupied yes"
 parent=$(dirname {data})
+! mountpoint -q {data} || parent={data}
 until test -d "$parent"; do parent=$(dirname "$parent"); done
 df -Pk "$parent" | awk 'NR == 2 {{ print "free", $4 }}'
 """
-_SETTINGS = """\
-listen_addresses = '*'
-wal_keep_size = 1GB
-logging_collector = on
-primary_conninfo = 'host={ip} user={user}{port} application_name={node} \
-keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=7000'
-wal_receiver_timeout = 15s
-wal_retrieve_retry_interval = 500ms
-"""
-# The start timeout gives a crashed standby time to replay its WAL.
-_GUARD = "[Service]\nExecStartPre=hashell resource guard\nTimeoutStartSec=1h\n"
-_STORE_PASSWORD = """
-file=~postgres/.pgpass
-install -o postgres -g postgres -m 600 /dev/null $file.new
-printf '*:*:*:%s:%s\\n' {user} "$password" >$file.new
-grep -svF ':{user}:' $file >>$file.new || true
-mv $file.new $file
-"""
-# \password sends only a hash to the server, which might log it. Without a terminal, it reads standard input.
-_CREATE_ROLE = """
-{psql} -Atc "SELECT 1 FROM pg_roles WHERE rolname = '{user}'" | grep -q 1 ||
-    {psql} -c 'CREATE ROLE {user} LOGIN REPLICATION'
-printf '%s\\n' "$password" "$password" | setsid -w {psql} -c '\\password {user}'
-"""
-_CLONE = """
-rm -rf {data}.hashell-new
-install -d -o postgres -g postgres -m 700 {data}.hashell-new
-runuser -u postgres -- pg_basebackup --checkpoint=fast --label={label} --no-password \\
-    -h {address} -p {port} -U {user} -D {data}.hashell-new
-"""
-_SWAP = """
-test ! -e {data} || mv -T {data} {data}.old-$(date +%Y%m%dT%H%M%S)
-mv -T {data}.hashell-new {data}
-"""
-_DEFAULT_PORT = "5432"
 
 
-class PostgresqlPaf(Preparation):
-    """Makes an existing database, or else a new one, the primary. No database is deleted, except an unused copy."""
+class Postgresql(Preparation):
+    """Makes an existing database, or else a new one, the primary."""
 
-    page = "docs/recipes/postgresql-paf.md"
     service_agents = ("pgsqlms", "pgsql", "postgresql")
     needs_fencing = has_replicas = True
-    version, datadir, port, primary = "", "", _DEFAULT_PORT, ""
+    can_empty_mount_point = False
+    version, datadir, port, primary = "", "", DEFAULT_PORT, ""
 
     def inspect(self) -> None:
         self.instances = self.site.map_nodes(lambda node: Facts.read(node.host, _READ_INSTANCE))
@@ -104,18 +70,31 @@ class PostgresqlPaf(Preparation):
         source = self.instances[self.primary]
         self.version = source.get("instance").partition("/")[0] or self._find_version()
         self.datadir = source.get("datadir") or f"/var/lib/postgresql/{self.version}/main"
-        self.port = source.get("port") or _DEFAULT_PORT
+        self.port = source.get("port") or DEFAULT_PORT
 
     @property
     def _confdir(self) -> str:
         return f"/etc/postgresql/{self.version}/main"
 
+    @property
+    def _bindir(self) -> str:
+        return f"/usr/lib/postgresql/{self.version}/bin"
+
+    @property
+    def _unit(self) -> str:
+        return f"postgresql@{self.version}-main"
+
     def _choose_primary(self) -> str:
         """Return the node with the data, preferring an original to the copy from an interrupted run."""
 
         def rank(name: str) -> tuple[bool, ...]:
-            instance = self.instances[name]
-            return name in self._erased, not instance.get("data"), bool(instance.get("copy"))
+            facts = self.instances[name]
+            return name in self._erased, not facts.get("data"), bool(facts.get("copy")), not facts.get("system")
+                name in self._erased,
+                not instance.get("data"),
+                bool(instance.get("copy")),
+                not instance.get("system"),
+            )
 
         return min(self.instances, key=rank)
 
@@ -133,14 +112,13 @@ class PostgresqlPaf(Preparation):
         if self.version:  # a promoted standby needs the primary's extensions
             installed = self.instances[self.primary].list_values("installed")
             names += [name for name in installed if name.startswith(f"postgresql-{self.version}-")]
-        return [*names, TOOLS, "resource-agents", "resource-agents-paf"]
+        return names
 
     def derive_values(self) -> dict[str, str]:
         return {
-            "bindir": f"/usr/lib/postgresql/{self.version}/bin",
-            "pgdata": self._confdir,
+            "bindir": self._bindir,
             "datadir": self.datadir,
-            "pgport": "" if self.port == _DEFAULT_PORT else self.port,
+            "pgport": "" if self.port == DEFAULT_PORT else self.port,
             "copies": str(len(self.site.nodes)),
         }
 
@@ -148,7 +126,7 @@ class PostgresqlPaf(Preparation):
         site, address = self.site, self.values["ip"]
         if site.is_complete:
             yield from self._check_nodes(list(site.hosts))
-        yield from check_virtual_ip(site, address)
+        yield from self._check_addresses()
         yield from check_service_port(site, list_addresses_beside(site, address), int(self.port), "postgres")
         for name, instance in self.instances.items():
             if obstacle := self._find_obstacle(name, instance):
@@ -156,14 +134,18 @@ class PostgresqlPaf(Preparation):
         yield from self._check_primary(self.instances[self.primary])
         yield from self._check_standbys()
 
+    def _check_addresses(self) -> Iterator[Diagnostic]:
+        return check_virtual_ip(self.site, self.values["ip"])
+
     def _check_nodes(self, names: list[str]) -> Iterator[Diagnostic]:
-        if len(names) < 3:
-            message = "postgresql-paf needs three nodes, because a commit waits for one of the standbys"
-            yield problem(message, "for two, see docs/recipes/postgresql-replicated.md", reason="unsupported-feature")
         if unknown := [name for name in self._erased if name not in names]:
             yield problem(f"erase={unknown[0]} is not a node", f"nodes: {' '.join(names)}", reason="no-such-node")
         elif self.primary in self._erased:
             yield problem("erase= names every node", "leave out the primary's node", reason="conflicting-arguments")
+
+    def _check_primary(self, instance: Facts) -> Iterator[Diagnostic]:
+        """Yield a problem for each setting of an existing database that the wizard cannot handle."""
+        raise NotImplementedError
 
     def _find_obstacle(self, name: str, instance: Facts) -> str:
         """Return why the wizard cannot handle a node's installation, or ""."""
@@ -177,14 +159,6 @@ class PostgresqlPaf(Preparation):
         if name == self.primary and instance.get("standby"):
             return "the database is a standby, so it cannot become the primary"
         return ""
-
-    def _check_primary(self, instance: Facts) -> Iterator[Diagnostic]:
-        for setting in instance.list_values("override"):
-            message = f"{self.primary}: ALTER SYSTEM has set {setting}, which would override the cluster's value"
-            yield problem(message, f"in psql: ALTER SYSTEM RESET {setting}", reason="conflicting-arguments")
-        if instance.get("instance") and not instance.get("includes"):
-            message = f"{self.primary}: {self._confdir}/postgresql.conf does not include conf.d"
-            yield problem(message, "append the line: include_dir = 'conf.d'", reason="invalid-file")
 
     def _check_standbys(self) -> Iterator[Diagnostic]:
         standbys = {name: each for name, each in self.instances.items() if name != self.primary}
@@ -203,7 +177,7 @@ class PostgresqlPaf(Preparation):
         target = Facts.read(self.site.hosts[name], _READ_TARGET.format(data=shlex.quote(self.datadir)))
         needed = int(self.instances[self.primary].get("size") or 0) * 11 // 10
         own = self.instances[name].get("datadir") or self.instances[name].get("directory")
-        if target.get("mounted"):
+        if target.get("mounted") and not self.can_empty_mount_point:
             message = f"{name}: {self.datadir} is a mount point, which cannot be replaced with a copy"
             yield problem(message, f"follow {self.page} instead", reason="unsupported-feature")
         elif target.get("occupied") and own != self.datadir:
@@ -217,76 +191,22 @@ class PostgresqlPaf(Preparation):
         instance = self.instances[name]
         return bool(instance.get("copy")) and instance.get("system") == self.instances[self.primary].get("system")
 
-    def list_stages(self) -> list[Stage]:
-        site, user, unit = self.site, self.values["user"], f"postgresql@{self.version}-main"
-        standbys = [name for name in site.hosts if name != self.primary]
-        password = secrets.token_urlsafe(24)
-        psql = f"runuser -u postgres -- psql -X -v ON_ERROR_STOP=1 -p {self.port}"
-        synchronous = f"{self._confdir}/conf.d/cluster-synchronous.conf"
-        names = ", ".join(f'"{name}"' for name in site.hosts)
+    def _list_client_rules(self) -> list[str]:
+        """Return the access rules for `clients=`. Without that, an existing database admits no further clients."""
+        default = "" if self.instances[self.primary].get("data") else find_subnet(self.site, self.values["ip"])
+        networks = (self.values["clients"] or default).replace(",", " ").split()
+        return [f"host all all {network} scram-sha-256" for network in networks]
+
+    def _build_creation(self) -> Command:
         create = f"pg_createcluster {self.version} main"
-        primary: list[Task] = [
-            Command("create the database", create, f"test -f {self._confdir}/postgresql.conf"),
-            self._build_settings(self.primary),
-            *self._list_access_rules(),
-            # Commits must not wait for standbys while the wizard copies the database.
-            Command("restart PostgreSQL as the primary", f"rm -f {synchronous}\nsystemctl restart {unit}"),
-            Command(f"create the role {user}", _CREATE_ROLE.format(psql=psql, user=user), password=password),
-        ]
+        return Command("create the database", create, f"test -f {self._confdir}/postgresql.conf")
+
+    def _build_disabling(self) -> Command:
+        return Command("leave the start of PostgreSQL to the cluster", f"systemctl disable postgresql {self._unit}")
+
+    def _build_stop(self) -> Command:
         is_stopped = f"! pg_ctlcluster {self.version} main status"
-        stop = Command("stop PostgreSQL", f"systemctl stop postgresql {unit}\n{is_stopped}")
-        return [
-            site.on_all(
-                Command("leave the start of PostgreSQL to the cluster", f"systemctl disable postgresql {unit}"),
-                Command("store a generated password", _STORE_PASSWORD.format(user=user), password=password),
-            ),
-            {self.primary: primary},
-            {name: [stop, *self._list_standby_tasks(name)] for name in standbys},
-            site.on_all(
-                stop,
-                File(synchronous, f"synchronous_standby_names = 'ANY 1 ({names})'\n"),
-                File("/etc/systemd/system/hashelld.service.d/paf.conf", _GUARD),
-                Command("reload systemd", "systemctl daemon-reload"),
-            ),
-        ]
-
-    def _build_settings(self, node: str) -> File:
-        port = "" if self.port == _DEFAULT_PORT else f" port={self.port}"
-        text = _SETTINGS.format(ip=self.values["ip"], user=self.values["user"], port=port, node=node)
-        return File(f"{self._confdir}/conf.d/cluster.conf", text)
-
-    def _list_access_rules(self) -> Iterator[Command]:
-        """Yield the additions to pg_hba.conf. An existing database keeps its rules for clients."""
-        file, user, subnet = (
-            f"{self._confdir}/pg_hba.conf",
-            self.values["user"],
-            find_subnet(self.site, self.values["ip"]),
-        )
-        # The rejection ends up first. It keeps a demoted primary from replicating from itself.
-        for rule in (f"host replication {user} {subnet} scram-sha-256", f"host replication {user} samehost reject"):
-            yield Command(f"add to pg_hba.conf: {rule}", f"sed -i '1i {rule}' {file}", f"grep -qxF '{rule}' {file}")
-        default = "" if self.instances[self.primary].get("data") else subnet
-        for clients in (self.values["clients"] or default).replace(",", " ").split():
-            rule = f"host all all {clients} scram-sha-256"
-            quoted = shlex.quote(rule)
-            yield Command(f"add to pg_hba.conf: {rule}", f"echo {quoted} >>{file}", f"grep -qxF {quoted} {file}")
-
-    def _list_standby_tasks(self, name: str) -> list[Task]:
-        data = shlex.quote(self.datadir)
-        title = f"use the copy, and keep any other database as {self.datadir}.old-TIME"
-        swap = _SWAP.format(data=data)
-        if self._is_unused_copy(name):
-            swap = f"test ! -e {data}/backup_label || rm -r {data}{swap}"
-        address = list_addresses_beside(self.site, self.values["ip"])[self.primary]
-        clone = _CLONE.format(data=data, label=_LABEL, address=address, port=self.port, user=self.values["user"])
-        server = f"/usr/lib/postgresql/{self.version}/bin/postgres"
-        return [
-            Call(f"copy {self._confdir} from {self.primary}", self._copy_configuration),
-            self._build_settings(name),
-            Command(f"copy the database from {self.primary}", clone),
-            Command(title, swap),
-            Command("check the configuration", f"runuser -u postgres -- {server} -D {self._confdir} -C port"),
-        ]
+        return Command("stop PostgreSQL", f"systemctl stop postgresql {self._unit}\n{is_stopped}")
 
     def _copy_configuration(self, host: Host) -> None:
         """Give a standby the primary's settings and access rules, which it needs when it is promoted."""

@@ -1,0 +1,1 @@
+"""Preparation of the nodes for replicated PostgreSQL."""

@@ -182,11 +182,12 @@ class FaultId(StrEnum):
         "cluster health",
         "repair the disks of the nodes and of the voter; {} shows which has failed",
     )
+    SERVER_CRASH = "server-crash", Threshold(expiry=3600), "{subject} has crashed on {node}, and was restarted there"
 
     @property
     def is_notice(self) -> bool:
-        """Whether the fault can be deliberate, and so does not fail the health check."""
-        return self in (FaultId.RESTART_NEEDED, FaultId.NO_QUORUM_PROVIDER)
+        """Whether the fault can be deliberate or is already cured, and so does not fail the health check."""
+        return self in (FaultId.RESTART_NEEDED, FaultId.NO_QUORUM_PROVIDER, FaultId.SERVER_CRASH)
 
 
 @dataclass(frozen=True)

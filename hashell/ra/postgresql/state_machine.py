@@ -52,6 +52,7 @@ class Instance:
         self._has_lost = False  # it could not get the log of a more advanced standby
         self._verb = self._token = self._done = self._error = ""
         self._record: Record | None = None
+        self._mode, self._is_placed = Mode.STOPPED, False  # in the last step; it had a promotion score or a primary
         self._changed_at = self._ordered_at = self._crashed_at = self._start_at = self._copy_at = -float("inf")
 
     @property
@@ -62,14 +63,20 @@ class Instance:
     # Actions
 
     async def start(self) -> None:
-        """Become a standby, and wait briefly for the server. A recovery or a copy continues in the steps."""
+        """Become a standby. Wait briefly for its promotion score, so that the next transition can promote it.
+
+        A long recovery or a copy continues in the steps.
+        """
         self.role, self._final, self._start_at, self._error = Role.STANDBY, None, -float("inf"), ""
+        self._is_placed, latest = False, self._cluster.now() + _ELECTION_SECONDS
         deadline = self._cluster.now() + _PEER_SECONDS
-        while self._cluster.now() < deadline:
+        while self._cluster.now() < min(deadline, latest):
             await self.step()
-            if self.standing.note or self.standing.is_usable:
+            if self._is_placed:
                 return
-            await self._cluster.wait(URGENT)
+            if self._mode is Mode.SILENT:
+                deadline = self._cluster.now() + _PEER_SECONDS
+            await self._cluster.wait(BUSY / 2)
 
     async def stop(self) -> None:
         """Stop the server. This fails only if a process survives."""
@@ -194,7 +201,9 @@ class Instance:
             except StepError as error:
                 self._note(str(error))
             self.standing = self.standing._replace(following=self._following)
-            await self._cluster.publish(self.standing, is_eligible=self._is_eligible(view, facts))
+            is_eligible, self._mode = self._is_eligible(view, facts), facts.mode
+            await self._cluster.publish(self.standing, is_eligible=is_eligible)
+            self._is_placed = is_eligible or bool(_find_lead(view))
         except StepError as error:
             self._note(str(error))
             return IDLE
@@ -268,7 +277,6 @@ class Instance:
             return
         self._crashed_at = self._changed_at = now
         self.incident = "the server had ended, and was started again"
-        self._cluster.log(self.incident)
         await self._server.start(as_primary=True)
         self.standing = self.standing._replace(is_usable=True)
 

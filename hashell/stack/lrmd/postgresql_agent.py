@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hmac
+import logging
 import os
 import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
 from hashell.model.election import Standing, count_copies
+from hashell.model.faults import Fault, FaultId
 from hashell.model.operation import OperationResult
 from hashell.model.replica_state import Answer, State
 from hashell.model.result_codes import ExecStatus, OcfCode
@@ -34,6 +36,8 @@ from hashell.stack.wire.cib.client import CibClient
 from hashell.system.atomicfile import write_atomically
 from hashell.system.limited_reads import read_config_text
 from hashell.system.timeouts import running_timeout
+
+log = logging.getLogger(__name__)
 
 _VERSIONS = range(15, 19)
 #: The parameters that identify a server. A change of any other needs no restart.
@@ -103,8 +107,8 @@ class _Host:
             self._programs = programs = Programs(job.params, files, record)
         except KeyError:
             raise _Unusable("The account that system_user names does not exist; install PostgreSQL") from None
-        logfile = job.params.get("logfile") or f"/var/log/postgresql/hashell-{self._name}.log"
-        self._postmaster = Postmaster(programs, job.resource, logfile)
+        self._logfile = job.params.get("logfile") or f"/var/log/postgresql/hashell-{self._name}.log"
+        self._postmaster = Postmaster(programs, job.resource, self._logfile)
         memory = Memory(settings.state_dir / "postgresql" / f"{self._name}.json")
         self._server = LocalServer(self._node, programs, self._postmaster, memory)
         cib = CibClient(settings, "postgresql", with_history=False, on_diff=lambda _: self._link.wake())
@@ -216,9 +220,6 @@ class _Host:
         if instance.failure:
             code = OcfCode.FAILED_PROMOTED if is_primary else OcfCode.UNKNOWN_ERROR
             return OperationResult(code, ExecStatus.DONE, instance.failure.capitalize())
-        incident, instance.incident = instance.incident, ""
-        if incident:
-            return OperationResult(OcfCode.DEGRADED_PROMOTED, ExecStatus.DONE, incident.capitalize())
         return OperationResult(OcfCode.PROMOTED if is_primary else OcfCode.OK, ExecStatus.DONE)
 
     async def _responds(self, is_primary: bool) -> bool:
@@ -256,5 +257,10 @@ class _Host:
 
     async def _step(self) -> None:
         while self.instance.is_needed:
-            await self._link.wait(await self.instance.step())
+            seconds = await self.instance.step()
+            incident, self.instance.incident = self.instance.incident, ""
+            if incident:
+                fault = Fault(FaultId.SERVER_CRASH, self._name)
+                log.warning("%s: %s; see %s", self._name, incident, self._logfile, extra=fault.extra)
+            await self._link.wait(seconds)
         await self._link.close()

@@ -62,7 +62,7 @@ def test_crashed_primary_restarts_in_place_and_a_second_crash_fails_over(site: S
     site.kill_server("node1")
     assert site.wait_until_redundant() == "node1"
     assert site.read_record().timeline == timeline
-    wait_until(lambda: "was started again" in site.run("status"), "the report of the crash")
+    wait_until(lambda: "has crashed" in site.run("status"), "the report of the crash")
     site.kill_server("node1")
     wait_until(lambda: site.read_record().timeline > timeline, "an election")
     site.query(site.wait_until_redundant(), "INSERT INTO rows VALUES (2)")

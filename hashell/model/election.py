@@ -93,6 +93,7 @@ class Standing(NamedTuple):
     following: int = 0  #: the timeline of the primary that it may receive from
     end: Position | None = None  #: where its log ends, while it receives from nobody
     ballot: str = ""  #: the election for which `end` is its answer
+    is_final: bool = False  #: `end` is that of a primary that has stopped cleanly
     is_diverged: bool = False
     lead: Lead | None = None
     done: str = ""  #: the token of the last order that it has carried out

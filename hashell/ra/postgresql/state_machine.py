@@ -97,6 +97,11 @@ class Instance:
             self._start_at = self._cluster.now() + (_PEER_SECONDS if self._final else 0.0)
         self.role, self.failure, self._timeline, self._following = Role.STANDBY, "", 0, 0
         self._changed_at, self.incident = self._cluster.now(), ""
+        if self._final and self._record:
+            self.standing = self.address._replace(has_data=True, is_usable=True, done=self._done)
+            self._answer(self._record, self._final)
+            with suppress(StepError):
+                await self._cluster.publish(self.standing, is_eligible=True)
 
     async def promote(self) -> None:
         """Hold an election, fetch what the most advanced replica has, and become the primary."""
@@ -105,8 +110,45 @@ class Instance:
         view = await self._cluster.read()
         if view.record is None or self.node not in view.record.members:
             raise StepError(f"{self.node} is not in the list of current replicas")
-        ballot = view.record._replace(ballot=self._cluster.make_token())
-        await self._cluster.commit(view.record, ballot)
+        former, standbys = view.record, await self._take_over(view, view.record)
+        timeline = former.timeline + 1
+        if standbys is None:
+            former = former._replace(ballot=self._cluster.make_token())
+            await self._cluster.commit(view.record, former)
+            standbys, timeline = await self._elect(former)
+        copies = min(self.copies, len(standbys))
+        kept = min(former.copies, copies)
+        system = (await self._server.observe()).system
+        listed = former.members - {self.node} if kept else frozenset()
+        record = Record(self.node, listed, kept, timeline, former.lineage, system)
+        await self._server.set_lineage(record.lineage)
+        await self._cluster.commit(former, record)
+        self._list = StandbyList(self._server, self._cluster)
+        self._cluster.log(f"elected for timeline {timeline}, with the standbys: {' '.join(sorted(standbys)) or 'none'}")
+        self.role, self._timeline, self._has_lost, self._final = Role.PRIMARY, timeline, False, None
+        await self._server.promote(timeline, standbys, copies)
+        facts = await self._server.observe()
+        self._list.begin(standbys, copies, facts.flushed)
+        self.standing = self.address._replace(has_data=True, is_usable=True, lead=facts.lead, done=self._done)
+        with suppress(StepError):
+            await self._cluster.publish(self.standing, is_eligible=True)
+
+    async def _take_over(self, view: View, record: Record) -> set[str] | None:
+        """Return the new standbys if the primary has stopped cleanly, and this node has all its log. Else return None.
+
+        That needs no ballot: only a change of the record could let the former primary write again.
+        """
+        former = view.peers.get(record.primary)
+        final = former.end if former and former.is_final and not record.ballot else None
+        if not final or not final.timeline == record.timeline == self._following:
+            return None
+        if not (own := await self._server.read_end()) or own.position[:2] < final[:2]:
+            return None
+        staying = {node: each for node, each in view.peers.items() if node in record.members and not each.is_leaving}
+        return {node for node, each in staying.items() if node == record.primary or each.following == record.timeline}
+
+    async def _elect(self, ballot: Record) -> tuple[set[str], int]:
+        """Get the log of the most advanced member, and return the new standbys and the new timeline."""
         self._start_at = -float("inf")
         voters = await self._collect_votes(ballot)
         ends = {node: standing.end for node, standing in voters.items() if standing.end}
@@ -115,24 +157,8 @@ class Instance:
             self._has_lost = True
             await self._fetch(best, voters[best], ends[self.node], ends[best])
         # A standby that is ahead of the fork must not confirm commits, because its offsets mean other data.
-        standbys = {n for n in ends if n != self.node and not voters[n].is_leaving and ends[n].leads_to(ends[best])}
-        copies = min(self.copies, len(standbys))
-        kept = min(ballot.copies, copies)
-        timeline = max(ballot.timeline, *(end.timeline for end in ends.values())) + 1
-        system = (await self._server.observe()).system
-        listed = ballot.members - {self.node} if kept else frozenset()
-        record = Record(self.node, listed, kept, timeline, ballot.lineage, system)
-        await self._server.set_lineage(record.lineage)
-        await self._cluster.commit(ballot, record)
-        self._list = StandbyList(self._server, self._cluster)
-        self._cluster.log(f"elected for timeline {timeline} by {' '.join(sorted(ends))}")
-        self.role, self._timeline, self._has_lost, self._final = Role.PRIMARY, timeline, False, None
-        await self._server.promote(timeline, standbys, copies)
-        facts = await self._server.observe()
-        self._list.begin(standbys, copies, facts.flushed)
-        self.standing = self.address._replace(has_data=True, is_usable=True, lead=facts.lead, done=self._done)
-        with suppress(StepError):
-            await self._cluster.publish(self.standing, is_eligible=True)
+        standbys = {node for node in ends if not voters[node].is_leaving and ends[node].leads_to(ends[best])}
+        return standbys - {self.node}, max(ballot.timeline, *(end.timeline for end in ends.values())) + 1
 
     async def _collect_votes(self, ballot: Record) -> Mapping[str, Standing]:
         """Wait until this node and enough other members have stopped receiving, and return their answers."""
@@ -222,7 +248,7 @@ class Instance:
         record, standing = self._record, None
         if record and record.primary == self.node and self._final:
             standing = self.address._replace(has_data=True, is_usable=True, is_leaving=True)
-            standing = standing._replace(end=self._final, ballot=record.ballot)
+            standing = standing._replace(end=self._final, ballot=record.ballot, is_final=True)
         await self._cluster.publish(standing, is_eligible=False)
         self.standing, self._final = standing or self.address, self._final if standing else None
 
@@ -350,6 +376,7 @@ class Instance:
 
     def _answer(self, record: Record, end: Position | None) -> None:
         self.standing = self.standing._replace(end=end, ballot=record.ballot if end else "")
+        self.standing = self.standing._replace(is_final=end is not None and end is self._final)
 
     async def _start_standby(self, view: View, record: Record, facts: Facts) -> None:
         self._following, now = 0, self._cluster.now()

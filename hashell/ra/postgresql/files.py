@@ -20,6 +20,7 @@ from hashell.system.atomicfile import write_atomically
 class Notes(NamedTuple):
     """What must survive a reboot."""
 
+    datadir: str = ""  #: the notes apply to no other
     lineage: str = ""
     is_used: bool = False  #: a cluster has run this data
     phase: str = ""  #: of a repair that has begun to change the data
@@ -32,13 +33,11 @@ class Notes(NamedTuple):
 class Memory:
     """The notes in their file."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, datadir: str) -> None:
         self._path = path
         self._thread = ThreadPoolExecutor(1)  # keeps the order of writes, also after a cancellation
-        try:
-            self.notes = from_json(Notes, json.loads(path.read_bytes()))
-        except FileNotFoundError:
-            self.notes = Notes()
+        stored = from_json(Notes, json.loads(path.read_bytes())) if path.exists() else Notes()
+        self.notes = stored if stored.datadir == datadir else Notes(datadir, is_used=stored.is_used)
 
     async def store(self, notes: Notes) -> None:
         """Make notes durable, or raise StepError. An interrupted call may have stored them."""
@@ -86,7 +85,7 @@ class Configuration:
         former, self.replication = self.replication, self.replication | values
         try:
             self._write("replication.conf", format_conf(self.replication))
-            self._write(self._state.name, json.dumps(self.replication))
+            self._write(self._state.name, json.dumps(self.replication), is_private=True)
         except StepError:
             self.replication = former
             raise
@@ -95,14 +94,15 @@ class Configuration:
     def set_password(self, password: str) -> None:
         self._write("pgpass", f"*:*:*:{REPLICATOR}:{password}\n")
 
-    def _write(self, name: str, text: str) -> None:
+    def _write(self, name: str, text: str, *, is_private: bool = False) -> None:
         path, account = self._programs.files / name, self._programs.account
         new = path.with_name(f"{name}.new")
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.parent.chmod(0o755)
             write_atomically(new, text, mode=0o600, durable=False)
-            os.chown(new, account.pw_uid, account.pw_gid)
+            if not is_private:
+                os.chown(new, account.pw_uid, account.pw_gid)
             new.replace(path)  # only now, because the server may read it at any time
         except OSError as error:
             raise StepError(f"cannot write {path}: {error.strerror}") from error

@@ -10,32 +10,39 @@ import signal
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from hashell.model.workloads.postgresql_settings import MANAGED
+from hashell.model.workloads.postgresql_settings import LIMITS, MANAGED
 from hashell.ra.orphans import read_start_time
 from hashell.ra.postgresql.interfaces import StepError
 from hashell.ra.postgresql.programs import Programs
 
 #: The content of a history file that only keeps a promotion from taking a timeline that another node may have.
 _RESERVED = "# reserved by hashell"
+COPY_LABEL = "hashell-copy"
 _POLL = 0.003
 #: Seconds after the shutdown checkpoint for which a stop waits for the standbys, and for the archive.
 _SENDER_SECONDS, _ARCHIVER_SECONDS = 0.5, 10.0
-_QUIT_SECONDS, _KILL_SECONDS = 2.0, 5.0
-_INSPECT = """
-cd "$0" 2>/dev/null || { test ! -e "$0"; exit; }
+#: A killed process may have to finish a long write. The action's own timeout usually ends that wait first.
+_QUIT_SECONDS, _KILL_SECONDS = 2.0, 120.0
+_INSPECT = f"""
+cd "$0" 2>/dev/null || {{ test ! -e "$0"; exit; }}
 echo "path: $(pwd -P)"
 echo "pid: $(head -n 1 postmaster.pid 2>/dev/null)"
 echo "free: $(df -k --output=avail pg_wal/ | tail -n 1)"
 for name in standby.signal recovery.signal backup_label; do test ! -e $name || echo "$name: yes"; done
-test ! -e global/pg_control || pg_controldata .
+echo "status: $(sed -n 8p postmaster.pid 2>/dev/null)"
+test ! -s postmaster.opts || grep -qF -e --config_file= postmaster.opts || echo "has run elsewhere: yes"
+! grep -qsx 'LABEL: {COPY_LABEL}' backup_label || echo "is a copy: yes"
+pg_controldata . || true
 """
 _STRIP = f"""
 cd "$0"
 pattern='^[[:space:]]*({MANAGED})[[:space:]=]'
 ! grep -Eqis "$pattern" postgresql.auto.conf || sed -Ei "/$pattern/Id" postgresql.auto.conf
 """
-# A standby does not start if its newest history file is a reservation.
+# A standby does not start if ALTER SYSTEM has lowered a limit, or if its newest history file is a reservation.
 _PREPARE = f"""
+pattern='^[[:space:]]*({"|".join(LIMITS)})[[:space:]=]'
+! grep -Eqis "$pattern" postgresql.auto.conf || sed -Ei "/$pattern/Id" postgresql.auto.conf
 for file in $(ls -r pg_wal | grep '[.]history$'); do
     if grep -qx '{_RESERVED}' pg_wal/$file || test ! -s pg_wal/$file; then rm pg_wal/$file; else break; fi
 done
@@ -46,7 +53,11 @@ _UNLOCK = """
 if test "$(sed -n 2p "$1" 2>/dev/null)" = "$(sed -n 2p postmaster.pid 2>/dev/null)"; then rm -f "$1"; fi
 rm -f postmaster.pid
 """
-_RESERVE = f"""for name; do test -e "$0/pg_wal/$name" || echo '{_RESERVED}' >"$0/pg_wal/$name"; done; sync "$0/pg_wal"
+# A restore from the archive would stop at a timeline without a history file.
+_RESERVE = f"""
+cd "$0/pg_wal"
+for name; do test -e $name || {{ echo '{_RESERVED}' >$name; : >archive_status/$name.ready; sync $name; }}; done
+sync . archive_status
 """
 _LAUNCH = """
 log=$1; shift
@@ -61,6 +72,7 @@ class Postmaster:
     def __init__(self, programs: Programs, resource: str, logfile: str) -> None:
         self._programs, self._resource, self._logfile = programs, resource, logfile
         self._pid, self._started = 0, ""
+        self._command = ""  # of a postmaster that this process has not started
         self._path = programs.datadir  # without links
         self.control: dict[str, str] = {}  #: the output of pg_controldata at the last inspection, and some more
 
@@ -69,15 +81,17 @@ class Postmaster:
         return bool(self._started) and read_start_time(self._pid) == self._started
 
     def has_option(self, option: str) -> bool:
-        return option in _read_command(self._pid).split("\0")
+        """Return whether the postmaster was started with an option. An exiting process has lost its command line."""
+        return not self._command or option in self._command.split("\0")
 
     async def inspect(self) -> None:
         """Read the data directory, and find a postmaster that this process has not started."""
-        self.control = dict(re.findall(r"(.+?): +(.*)", await self._programs.run_script(_INSPECT)))
+        control = dict(re.findall(r"(.+?): +(.*)", await self._programs.run_script(_INSPECT)))
+        self.control = self.control | control if self.is_running else control
         self._path = self.control.get("path", self._path)
         pid = self.control.get("pid", "").strip()
         if not self.is_running and pid.isdecimal() and self._is_own(int(pid)):
-            self._pid, self._started = int(pid), read_start_time(int(pid))
+            self._pid, self._started, self._command = int(pid), read_start_time(int(pid)), _read_command(int(pid))
 
     async def launch(self, options: Sequence[str], *, as_standby: bool) -> None:
         await self._end_survivors()  # the sessions of a killed postmaster keep its shared memory
@@ -89,7 +103,7 @@ class Postmaster:
 
         async def run() -> None:
             self._pid = int(await self._programs.run(*words, env={"OCF_RESOURCE_INSTANCE": self._resource}))
-            self._started = read_start_time(self._pid)
+            self._started, self._command = read_start_time(self._pid), ""
 
         launching = asyncio.create_task(run())
         try:
@@ -114,6 +128,12 @@ class Postmaster:
 
     def reload(self) -> None:
         self._signal(signal.SIGHUP)
+
+    async def hasten_shutdown(self) -> None:
+        """Turn a smart shutdown, which refuses new clients for as long as any old one stays, into a fast one."""
+        await self.inspect()
+        if self.control.get("status", "").strip() == "stopping":
+            self._signal(signal.SIGINT)
 
     def terminate(self, pid: int) -> None:
         """End one of the server's processes, such as the WAL receiver, which SQL cannot."""
@@ -151,7 +171,7 @@ class Postmaster:
                     os.kill(pid, signal.SIGKILL)
             return not survivors and not self.is_running
 
-        if not await _wait(kill_all, _KILL_SECONDS):
+        if not await _wait(kill_all, _KILL_SECONDS, 0.02):
             raise StepError("a process of the server has survived SIGKILL, as on a hung disk")
 
     def _signal(self, number: signal.Signals) -> bool:
@@ -179,10 +199,10 @@ def _read_command(pid: int) -> str:
     return ""
 
 
-async def _wait(is_done: Callable[[], bool], seconds: float) -> bool:
+async def _wait(is_done: Callable[[], bool], seconds: float, pause: float = _POLL) -> bool:
     """Return whether a condition becomes true in time. A pause of the host does not count."""
-    for _ in range(int(seconds / _POLL)):
+    for _ in range(int(seconds / pause)):
         if is_done():
             return True
-        await asyncio.sleep(_POLL)
+        await asyncio.sleep(pause)
     return is_done()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import json
 import os
 import pwd
@@ -75,9 +76,11 @@ class Programs:
         """Run shell commands, which find the data directory in $0."""
         return await self.run("sh", "-ec", script, self.datadir, *arguments, seconds=seconds)
 
-    async def ask_anew(self, sql: str, conninfo: str = "postgres") -> str:
+    async def ask_anew(self, sql: str, conninfo: str = "postgres", seconds: float = SECONDS) -> str:
         """Run a statement in a new session, which the postmaster starts only after it has passed on a reload."""
-        return (await self.run(*self._psql, *self._local, conninfo, "-c", sql, env=self._client)).strip()
+        return (
+            await self.run(*self._psql, *self._local, conninfo, "-c", sql, env=self._client, seconds=seconds)
+        ).strip()
 
     async def ask_peer(self, peer: Standing, sql: str) -> str:
         conninfo = f"{self.build_conninfo(peer)} dbname=postgres"
@@ -131,18 +134,25 @@ class Programs:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(session.pid, signal.SIGKILL)  # `kill()` would reap it, which the event loop reports
 
-    async def create_directory(self, path: str, mode: int = 0o700) -> None:
-        """Create a missing directory for the account, which may not be allowed to write to its parent."""
+    async def create_directory(self, path: str, mode: int = 0o700, *, is_configured: bool = True) -> None:
+        """Create a missing directory for the account. Root helps only with a path that the account cannot redirect."""
+        uid, gid = self.account.pw_uid, self.account.pw_gid
 
         def create() -> None:
-            with contextlib.suppress(FileExistsError):
-                os.makedirs(path, mode)
-                os.chown(path, self.account.pw_uid, self.account.pw_gid, follow_symlinks=False)
+            if any(os.path.lexists(parent) and parent.lstat().st_uid == uid for parent in Path(path).parents):
+                raise PermissionError(errno.EACCES, os.strerror(errno.EACCES))
+            os.makedirs(path, mode)
+            os.chown(path, uid, gid, follow_symlinks=False)
 
         try:
-            await asyncio.to_thread(create)
-        except OSError as error:
-            raise StepError(f"cannot create {path}: {error.strerror}") from error
+            await self.run("mkdir", "-p", "-m", f"{mode:o}", path)
+        except StepError:
+            if not is_configured:
+                raise
+            try:
+                await asyncio.to_thread(create)
+            except OSError as error:
+                raise StepError(f"cannot create {path}: {error.strerror}") from error
 
 
 def _summarize(errors: str) -> str:

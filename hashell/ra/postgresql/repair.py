@@ -8,18 +8,21 @@ from __future__ import annotations
 import asyncio
 import re
 import time
-from collections.abc import Coroutine
+from collections import Counter
+from collections.abc import Coroutine, Mapping
 from typing import Any
 
 from hashell.model.election import Standing
 from hashell.ra.postgresql.files import Memory
 from hashell.ra.postgresql.interfaces import StepError
+from hashell.ra.postgresql.postmaster import COPY_LABEL
 from hashell.ra.postgresql.programs import Programs
 from hashell.ra.subprocess_runner import RunningProcess
 
 REWINDING, REWOUND, MOVING, COPYING = "rewinding", "rewound", "moving", "copying"
-_OLD = ".old"
-_SIZE = "SELECT sum(pg_database_size(oid)) FROM pg_database"
+#: The ending of the directories that the next copy may empty. No administrator would choose it.
+_OLD = ".hashell-old"
+_SIZES = "SELECT pg_tablespace_size(oid), pg_tablespace_location(oid) FROM pg_tablespace"
 # The first line is the place of the WAL, if that is a link.
 _LIST_LINKS = """
 if test -L "$0/pg_wal"; then readlink -f "$0/pg_wal"; else echo; fi
@@ -74,7 +77,10 @@ class Repair:
 
     async def _rewind(self, source: Standing, timeline: int) -> None:
         memory, programs = self._memory, self._programs
-        await programs.ask_peer(source, "SELECT")  # an unreachable source must not cost a copy
+        # Neither an unreachable source nor a slow stop may cost a copy.
+        await programs.ask_peer(source, "SELECT")
+        if "shut down" not in await programs.run_script('pg_controldata "$0"'):
+            raise StepError("its server has not stopped cleanly")
         await memory.store(memory.notes._replace(phase=REWINDING))
         server = f"{programs.build_conninfo(source)} dbname=postgres"
         await self._run("pg_rewind", "--no-ensure-shutdown", "-D", programs.datadir, "--source-server", server)
@@ -82,42 +88,52 @@ class Repair:
 
     async def _copy(self, source: Standing, slot: str, is_precious: bool) -> None:
         memory, programs = self._memory, self._programs
-        needed = int(await programs.ask_peer(source, _SIZE)) * 11 // 10240
-        await programs.create_directory(programs.datadir)
+        needs: Counter[str] = Counter()  # KiB by directory
+        for size, _, place in (line.partition("|") for line in (await programs.ask_peer(source, _SIZES)).splitlines()):
+            needs[place if place.startswith("/") else programs.datadir] += int(size) * 11 // 10240
+        for directory in needs:
+            await programs.create_directory(directory, is_configured=directory == programs.datadir)
         if memory.notes.phase not in (MOVING, COPYING):
-            await self._prepare(needed, is_precious)
+            await self._prepare(needs, is_precious)
         wal, *tablespaces = memory.notes.directories
         for directory in filter(None, (programs.datadir, wal, *tablespaces)):
             if memory.notes.phase == COPYING:
                 await programs.run_script(_EMPTY, directory, seconds=0)
-            elif await programs.run_script('ls -A "$1"', directory):
-                await programs.create_directory(old := directory.rstrip("/") + memory.notes.suffix)
+            elif await programs.run_script('ls -A "$1" 2>/dev/null || true', directory):
+                old = directory.rstrip("/") + memory.notes.suffix
+                await programs.create_directory(old, is_configured=directory == programs.datadir)
                 await programs.run_script(_MOVE, directory, old, seconds=0)
         await memory.store(memory.notes._replace(phase=COPYING))
-        await self._check_space(needed)
+        await self._check_space(needs)
         await programs.run_script('chmod 700 "$0"')
-        options = ("--checkpoint=fast", "--no-password", f"--slot={slot}", *([f"--waldir={wal}"] if wal else []))
+        options = ["--checkpoint=fast", "--no-password", f"--label={COPY_LABEL}", f"--slot={slot}"]
+        options += [f"--waldir={wal}"] if wal else []
         await self._run("pg_basebackup", *options, "-D", programs.datadir, "-d", programs.build_conninfo(source))
         await memory.store(memory.notes._replace(phase="", suffix="", directories=(), is_used=True))
 
-    async def _prepare(self, needed: int, is_precious: bool) -> None:
+    async def _prepare(self, needs: Mapping[str, int], is_precious: bool) -> None:
         """Delete what the last copy has kept, check the space, and decide where the present data goes."""
         memory, programs = self._memory, self._programs
-        directories = tuple((await programs.run_script(_LIST_LINKS)).splitlines())
-        for directory in filter(None, (programs.datadir, *directories)):
+        wal, *own = (await programs.run_script(_LIST_LINKS)).splitlines()
+        # The primary may have a tablespace that this node lacks. Whatever is in that place now is not this database's.
+        added = [place for place in needs if place not in (programs.datadir, *own)]
+        for directory in added:
+            if await programs.run_script('ls -A "$1"', directory) and not is_precious:
+                raise StepError(f"the primary has a tablespace in {directory}, which is not empty here")
+        for directory in filter(None, (programs.datadir, wal, *own)):
             await programs.run_script(_EMPTY, directory.rstrip("/") + _OLD, seconds=0)
-        await self._check_space(needed)
-        suffix = f"{_OLD}-{time.strftime('%Y%m%dT%H%M%S')}" if is_precious else _OLD
-        await memory.store(memory.notes._replace(phase=MOVING, suffix=suffix, directories=directories))
+        await self._check_space(needs)
+        suffix = f".old-{time.strftime('%Y%m%dT%H%M%S')}" if is_precious else _OLD
+        await memory.store(memory.notes._replace(phase=MOVING, suffix=suffix, directories=(wal, *own, *added)))
 
-    async def _check_space(self, needed: int) -> None:
-        """Raise StepError unless so many KiB fit, and the old data of a mount point fits beside it."""
-        datadir = self._programs.datadir.rstrip("/")
-        output = await self._programs.run_script(_MEASURE, datadir, seconds=0)
-        device, parent, used, free, beside = (int(word) for word in output.split() if word.isdecimal())
-        if device != parent and used * 11 // 10 > beside:
-            raise StepError(
-                f"its old data needs {used // 1024} MiB beside {datadir}, but {beside // 1024} MiB are free"
-            )
-        if needed > free + (used if device != parent else 0):
-            raise StepError(f"a copy needs {needed // 1024} MiB in {datadir}, but {free // 1024} MiB are free")
+    async def _check_space(self, needs: Mapping[str, int]) -> None:
+        """Raise StepError unless the copy fits, and the old data of a mount point fits beside it."""
+        taken: Counter[int] = Counter()  # by file system
+        for directory, needed in needs.items():
+            output = await self._programs.run_script(_MEASURE, directory.rstrip("/"), seconds=0)
+            device, parent, used, free, beside = (int(word) for word in output.split() if word.isdecimal())
+            if device != parent and used * 11 // 10 > beside:
+                raise StepError(f"its old data needs {used >> 10} MiB beside {directory}; {beside >> 10} MiB are free")
+            taken[device] += needed - (used if device != parent else 0)
+            if taken[device] > free:
+                raise StepError(f"a copy needs {taken[device] >> 10} MiB in {directory}; {free >> 10} MiB are free")

@@ -8,7 +8,7 @@ import hashlib
 import hmac
 import re
 import time
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import Any
 
@@ -23,7 +23,11 @@ from hashell.ra.postgresql.programs import Programs
 #: The rule of a standby, so that one that is promoted by hand acknowledges nothing.
 _NOBODY = '"hashell nobody"'
 _SLOT_PREFIX = "hashell_"
-_CHECKPOINT_SECONDS = 30.0
+_IDENTIFIER = "Database system identifier"
+#: Seconds that a stop between the actions may take, and for which a step waits for a checkpoint.
+STOP_SECONDS, _CHECKPOINT_SECONDS = 1200.0, 1.0
+#: Seconds and looks for which a primary may fail to flush its log.
+_STALL_SECONDS, _STALL_LOOKS = 30.0, 5
 #: Seconds after which a setting that differs from the agent's file has been overridden.
 _RELOAD_SECONDS = 1.0
 _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
@@ -38,6 +42,8 @@ _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
     WHERE s.state = 'streaming' AND flush_lsn IS NOT NULL AND starts_with(slot_name, '{_SLOT_PREFIX}')) AS senders,
   (SELECT json_object_agg(slot_name, json_build_array(restart_lsn - '0/0', active)) FROM pg_get_replication_slots()
     WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND slot_type = 'physical') AS slots,
+  EXISTS (SELECT FROM pg_stat_get_activity(NULL)
+    WHERE NOT standby AND wait_event ~* '^wal(sync|write)$') AS is_flushing,
   json_build_object('synchronous_standby_names', current_setting('synchronous_standby_names'),
     'primary_conninfo', current_setting('primary_conninfo')) AS settings
   FROM pg_is_in_recovery() AS standby) state"""
@@ -68,7 +74,8 @@ class LocalServer:
     def __init__(self, node: str, programs: Programs, postmaster: Postmaster, memory: Memory) -> None:
         self._node, self._programs, self._postmaster, self._memory = node, programs, postmaster, memory
         self._files, self._repair = Configuration(programs), repair.Repair(programs, memory)
-        self.settings, self.password, self.stop_seconds = Settings({}, (), ()), "", 60.0
+        self.settings, self.password, self.stop_seconds = Settings({}, (), ()), "", STOP_SECONDS
+        self.on_promotion: Callable[[], None] = lambda: None  #: called before the server can become a primary
         self.refusal = ""  #: why the server does not have the configured settings
         self._row: dict[str, Any] = {}
         self._loaded: Settings | None = None  # what the running server has been offered
@@ -76,6 +83,9 @@ class LocalServer:
         self._failed: Settings | None = None  # those with which the last start has failed
         self._stored_password = self._role_password = self._error = ""
         self._rule: str | None = None  # the synchronous_standby_names that all processes are known to have
+        self._named: set[str] = set()  # the standbys in any rule since then
+        self._checkpoints: dict[str, asyncio.Task[str]] = {}  # by purpose
+        self._stall = 0, 0.0, 0  # an offset that the primary tries to flush beyond, since when, and in how many looks
         self._reloaded_at = 0.0
         self._is_detached = False
         self._end: tuple[object, End] | None = None
@@ -86,8 +96,14 @@ class LocalServer:
         """Whether a server runs that the agent has not started, and therefore cannot configure."""
         return self._postmaster.is_running and not self._postmaster.has_option(f"--config_file={self._files.path}")
 
+    @property
+    def is_stalled(self) -> bool:
+        """Whether a primary has long been unable to write its log, as on a hung disk."""
+        _, since, looks = self._stall
+        return looks >= _STALL_LOOKS and time.monotonic() > since + _STALL_SECONDS
+
     async def close(self) -> None:
-        self._programs.disconnect()
+        self._forget()
         await self._repair.cancel()
 
     # Observation
@@ -99,17 +115,25 @@ class LocalServer:
             self._stored_password = self.password
         if self._repair.is_running:
             return Facts(Mode.REPAIRING, note=self._repair.describe())
+        if notes.phase == repair.COPYING:
+            await self._postmaster.inspect()
+            if {_IDENTIFIER, "is a copy"} & self._postmaster.control.keys() == {_IDENTIFIER}:
+                notes = notes._replace(phase="", lineage="")  # an administrator has put a database there
+                await self._memory.store(notes)
         if notes.phase not in ("", repair.REWOUND):
             return Facts(Mode.EMPTY, note=self._repair.error)
-        if not (self._postmaster.is_running and self._postmaster.control.get("Database system identifier")):
+        if not (self._postmaster.is_running and self._postmaster.control.get(_IDENTIFIER)):
             await self._postmaster.inspect()
-        facts = Facts(Mode.SILENT, self._postmaster.control.get("Database system identifier", ""), notes.lineage)
+        facts = Facts(Mode.SILENT, self._postmaster.control.get(_IDENTIFIER, ""), notes.lineage)
         if not self._postmaster.is_running:
             return await self._observe_stopped(facts)
         try:
             self._row = await self._programs.query(_STATE)
         except StepError:
             return self._add_rewind(facts)
+        offset, since, looks = self._stall
+        is_stuck = self._row["is_flushing"] and self._row["flushed"] == offset
+        self._stall = (offset, since, looks + 1) if is_stuck else (self._row["flushed"], time.monotonic(), 0)
         await self._maintain()
         return await self._observe_running(facts._replace(note=self._repair.error))
 
@@ -137,8 +161,11 @@ class LocalServer:
         row = self._row
         if not row["standby"]:
             if self._role_password != self.password:
-                await self._programs.query(_ROLE.format(verifier=_build_verifier(self.password)))
-                self._role_password = self.password
+                try:
+                    await self._programs.query(_ROLE.format(verifier=_build_verifier(self.password)))
+                    self._role_password = self.password
+                except StepError as error:  # The standbys that are connected must still be served.
+                    facts = facts._replace(note=f"the role {REPLICATOR} cannot be updated: {error}")
             senders = {node: int(offset) for node, offset in (row["senders"] or {}).items()}
             return facts._replace(mode=Mode.PRIMARY, flushed=row["flushed"], senders=senders, lead=await self._lead())
         if row["is_paused"]:
@@ -152,6 +179,8 @@ class LocalServer:
     async def _lead(self) -> Lead:
         timeline, size = int(self._row["segment"][:8], 16), int(self._postmaster.control["Bytes per WAL segment"])
         oldest, checkpointed = await self._programs.query(_LOG)
+        if oldest is None:
+            raise StepError("its pg_wal has no segments")
         # Whole segments, so that the standing rarely changes.
         slots = {name: offset // size * size for name, (offset, _) in (self._row["slots"] or {}).items() if offset}
         start = Position(timeline, 0, await self._read_forks(timeline))
@@ -224,6 +253,8 @@ class LocalServer:
         await self._postmaster.inspect()
         if "recovery.signal" in self._postmaster.control:
             raise StepError("its data directory has recovery.signal, so a restore is unfinished")
+        if "has run elsewhere" in self._postmaster.control:
+            await self.set_lineage("")  # it may have taken writes, which must not be rewound
         with suppress(StepError):
             await self._memory.store(self._memory.notes._replace(is_used=True))
         if as_primary and "synchronous_standby_names" not in self._files.replication:
@@ -245,7 +276,8 @@ class LocalServer:
 
     def _forget(self) -> None:
         self._row, self._loaded, self._starting, self._end, self._forks = {}, None, None, None, {}
-        self._is_detached, self._role_password = False, ""
+        self._is_detached, self._role_password, self._stall = False, "", (0, 0.0, 0)
+        self._drop_checkpoints()
         self._programs.disconnect()
 
     async def stop(self, *, is_urgent: bool = False) -> Position | None:
@@ -315,6 +347,7 @@ class LocalServer:
         if self._files.set_replication(synchronous_standby_names=rule, primary_conninfo="", primary_slot_name=""):
             self._reload()
         await self._postmaster.reserve_timelines(range((await self._identify()).position.timeline + 1, timeline))
+        self.on_promotion()
         await self._programs.query("SELECT to_json(pg_promote(false))")
         self._rule = rule  # until the reload, the standby's rule lets no commit through
         while await self._programs.query("SELECT to_json(pg_is_in_recovery())"):
@@ -323,19 +356,26 @@ class LocalServer:
     async def require(self, standbys: Collection[str], copies: int) -> int:
         rule, former = _format_rule(standbys, copies), self._rule
         if rule != former:
+            self._named.update(re.findall(r'"(.+?)"', self._files.replication.get("synchronous_standby_names", "")))
             self._rule = None
-            self._files.set_replication(synchronous_standby_names=rule)
-            self._reload()
+            if not rule:
+                self._drop_checkpoints()
+            if (
+                self._files.set_replication(synchronous_standby_names=rule)
+                or former is not None
+                or not self._checkpoints
+            ):
+                self._reload()
             while await self._programs.ask_anew("SHOW synchronous_standby_names") != rule:
                 if time.monotonic() > self._reloaded_at + _RELOAD_SECONDS:
                     raise StepError("synchronous_standby_names is overridden")
             if rule and not former:  # Commits begin to wait only when the checkpointer has read the rule.
-                await self.checkpoint()
+                await self._await_checkpoint("rule")
             # A sender of a former standby might still release a commit, and a dead one keeps that node's slot.
-            dropped = {name_slot(node) for node in re.findall(r'"(.+?)"', former or "") if node not in standbys}
+            dropped = {name_slot(node) for node in self._named.difference(standbys)}
             senders = f"pg_replication_slots WHERE active AND slot_name = ANY ('{{{','.join(dropped)}}}')"
             await self._programs.query(f"SELECT count(pg_terminate_backend(active_pid, 1000)) FROM {senders}")
-            self._rule = rule
+            self._rule, self._named = rule, set()
         return int(await self._programs.query("SELECT pg_current_wal_flush_lsn() - '0/0'"))
 
     async def keep_slots(self, nodes: Collection[str], wanted: Collection[str], lead: Lead | None) -> None:
@@ -353,7 +393,22 @@ class LocalServer:
             await self._programs.query(f"SELECT count(*) FROM {call}")
 
     async def checkpoint(self) -> None:
-        await self._programs.query("CHECKPOINT", _CHECKPOINT_SECONDS)
+        with suppress(StepError):
+            await self._await_checkpoint("rewind")
+
+    async def _await_checkpoint(self, purpose: str) -> None:
+        """Begin a checkpoint or go on waiting for it. Raises StepError while it runs, which can be for minutes."""
+        if purpose not in self._checkpoints:
+            self._checkpoints[purpose] = asyncio.create_task(self._programs.ask_anew("CHECKPOINT", seconds=0))
+        done, _ = await asyncio.wait([self._checkpoints[purpose]], timeout=_CHECKPOINT_SECONDS)
+        if not done:
+            raise StepError("its standbys count only after the running checkpoint")
+        self._checkpoints.pop(purpose).result()
+
+    def _drop_checkpoints(self) -> None:
+        while self._checkpoints:
+            if not (task := self._checkpoints.popitem()[1]).cancel():
+                task.exception()
 
     # Data
 
@@ -365,7 +420,7 @@ class LocalServer:
         self._repair.rewind(source, timeline)
 
     async def copy(self, source: Standing, *, is_precious: bool) -> None:
-        is_unknown = not self._memory.notes.phase and not self._postmaster.control.get("Database system identifier")
+        is_unknown = not self._memory.notes.phase and not self._postmaster.control.get(_IDENTIFIER)
         self._postmaster.control, self._error = {}, ""
         self._repair.copy(source, name_slot(self._node), is_precious=is_precious or is_unknown)
 

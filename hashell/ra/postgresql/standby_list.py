@@ -16,6 +16,7 @@ from hashell.ra.postgresql.interfaces import Cluster, Facts, Server, View
 
 #: Seconds for which commits wait for a standby on an online node that makes no progress.
 GRACE = 4.0
+_LONGEST_STEP = 1.0
 
 
 class StandbyList:
@@ -26,6 +27,7 @@ class StandbyList:
         self.is_settled = False
         self._heard: dict[str, float] | None = None  # when each chosen standby last kept up
         self._last: Facts | None = None
+        self._looked_at = 0.0
         self._rule: tuple[frozenset[str], int] | None = None  # the one that is known to be in effect
         self._goal = 0  # an offset beyond all commits under earlier rules
 
@@ -56,6 +58,9 @@ class StandbyList:
         now, last, self._last = self._cluster.now(), self._last, facts
         if self._heard is None:  # the executor has restarted
             self._heard = dict.fromkeys(record.standbys, now)
+        # No standby could keep up while the primary was restarting or paused.
+        pause, self._looked_at = max(0.0, now - self._looked_at - _LONGEST_STEP) if last else 0.0, now
+        self._heard = {node: min(now, heard + pause) for node, heard in self._heard.items()}
         for node, flushed in facts.senders.items():
             is_level = flushed >= (last or facts).flushed
             peer = view.peers.get(node)

@@ -49,6 +49,10 @@ class Instance:
         self._timeline = 0  # of this primary
         self._following = 0  # the timeline of the primary that this standby may receive from
         self._final: Position | None = None  # where the log of this cleanly stopped primary ends
+        self._progress = 0, 0.0  # this standby's offset, and when it last advanced or was streaming
+        self._restarted_for = 0  # the timeline for which it was restarted because it made no progress
+        self._is_replayed = False  # it has found the end of its log since its start
+        self._is_candidate = False
         self._has_lost = False  # it could not get the log of a more advanced standby
         self._verb = self._token = self._done = self._error = ""
         self._record: Record | None = None
@@ -74,7 +78,7 @@ class Instance:
             await self.step()
             if self._is_placed:
                 return
-            if self._mode is Mode.SILENT:
+            if self._mode in (Mode.SILENT, Mode.STANDBY) and not self._is_replayed:
                 deadline = self._cluster.now() + _PEER_SECONDS
             await self._cluster.wait(BUSY / 2)
 
@@ -150,7 +154,11 @@ class Instance:
     async def _elect(self, ballot: Record) -> tuple[set[str], int]:
         """Get the log of the most advanced member, and return the new standbys and the new timeline."""
         self._start_at = -float("inf")
-        voters = await self._collect_votes(ballot)
+        try:
+            self._is_candidate = True  # its score must not lapse, or the next transition might demote it again
+            voters = await self._collect_votes(ballot)
+        finally:
+            self._is_candidate = False
         ends = {node: standing.end for node, standing in voters.items() if standing.end}
         best = max(_select_sources(ballot, voters), key=lambda node: ends[node][:2])
         if ends[best][:2] > ends[self.node][:2]:
@@ -166,7 +174,7 @@ class Instance:
         while True:
             await self.step()
             view, waited = await self._cluster.read(), self._cluster.now() - began
-            if view.record != ballot:
+            if ballot != view.record or ballot != self._record:
                 raise StepError("another election has begun")
             present = {n: each for n, each in {**view.peers, self.node: self.standing}.items() if n in ballot.members}
             voters = {node: each for node, each in present.items() if each.ballot == ballot.ballot and each.end}
@@ -191,6 +199,10 @@ class Instance:
             await self._cluster.wait(URGENT)
             if (end := await self._server.read_end()) and end.position[:2] > own[:2]:
                 own, deadline = end.position, self._cluster.now() + _ELECTION_SECONDS
+        # The source could win a later election while this node stalls, and lead it onto its timeline.
+        await self._server.follow(None)
+        while not await self._server.is_detached():
+            await self._cluster.wait(URGENT)
 
     async def _leave_list(self) -> None:
         """Let the primary stop counting on this standby first, so that no commit waits for it."""
@@ -203,7 +215,7 @@ class Instance:
             await self._cluster.wait(BUSY)
 
     async def _stop_server(self) -> None:
-        self._following = 0
+        self._following, self._is_replayed = 0, False
         await self._server.stop(is_urgent=bool(self.failure))
 
     # Steps
@@ -220,7 +232,7 @@ class Instance:
             if not self._verb:
                 self._verb, _, self._token = (await self._cluster.take_order()).partition(" ")
                 self._ordered_at = self._cluster.now()
-            facts = await self._server.observe()
+            facts = await self._observe()
             self.standing = self.address._replace(has_data=bool(facts.system), done=self._done, note=facts.note)
             try:
                 await (self._lead(view, facts) if self.role is Role.PRIMARY else self._follow(view, facts))
@@ -237,6 +249,15 @@ class Instance:
         if not is_settled and self._cluster.now() < self._changed_at + _URGENT_SECONDS:
             return URGENT
         return BUSY if facts.mode is Mode.SILENT or self._verb else IDLE
+
+    async def _observe(self) -> Facts:
+        try:
+            return await self._server.observe()
+        except StepError as error:
+            if self.role is Role.STANDBY:  # a primary's monitor decides on it
+                self.standing = self.address._replace(has_data=True, done=self._done, note=str(error))
+                await self._cluster.publish(self.standing, is_eligible=False)
+            raise
 
     def _note(self, text: str) -> None:
         self.standing = self.standing._replace(note=text)
@@ -255,7 +276,7 @@ class Instance:
     def _is_eligible(self, view: View, facts: Facts) -> bool:
         """Return whether a promotion here would succeed, as far as this node knows."""
         record, own = view.record, self.standing
-        if self.role is Role.PRIMARY:
+        if self.role is Role.PRIMARY or self._is_candidate:
             return not self.failure
         if record is None or self.node not in record.members or not own.is_usable or own.is_leaving:
             return False
@@ -320,7 +341,10 @@ class Instance:
         elif record.primary != self.node:
             self.failure = f"the record names {record.primary} as the primary"
         else:
-            await self._server.keep_slots(view.nodes, view.peers.keys(), None)
+            try:
+                await self._server.keep_slots(view.nodes, view.peers.keys(), None)
+            except StepError as error:
+                self._note(f"it cannot keep the log for its standbys: {error}")
             await self._list.maintain(view, record, facts, self.copies)
             if not lead.is_rewindable and any(each.is_diverged for each in view.peers.values()):
                 await self._server.checkpoint()
@@ -360,10 +384,21 @@ class Instance:
         else:
             self.standing = self.standing._replace(is_usable=True)
             if leader and leader.lead and leader.lead.start.timeline == self._following:
-                await self._server.follow(leader)
-                await self._server.keep_slots(view.nodes, view.peers.keys(), leader.lead)
-                if not facts.is_streaming and facts.flushed < leader.lead.oldest:
-                    await self._copy(view, is_precious=False)
+                await self._keep_following(view, facts, leader, leader.lead)
+
+    async def _keep_following(self, view: View, facts: Facts, leader: Standing, lead: Lead) -> None:
+        await self._server.follow(leader)
+        now = self._cluster.now()
+        if facts.is_streaming or self._progress[0] != facts.flushed:
+            self._progress = facts.flushed, now
+        if not facts.is_streaming and facts.flushed < lead.oldest:
+            await self._copy(view, is_precious=False)
+        elif now > self._progress[1] + _ELECTION_SECONDS and view.is_managed and self._restarted_for != self._following:
+            # Its replay may aim at the timeline of a failed primary, which only a restart gives up.
+            self._restarted_for, self._start_at = self._following, -float("inf")
+            await self._stop_server()
+        else:
+            await self._server.keep_slots(view.nodes, view.peers.keys(), lead)
 
     async def _claim(self, view: View, facts: Facts) -> None:
         """Write the first record, if this node has the only database, and no cluster has used that."""
@@ -379,7 +414,7 @@ class Instance:
         self.standing = self.standing._replace(is_final=end is not None and end is self._final)
 
     async def _start_standby(self, view: View, record: Record, facts: Facts) -> None:
-        self._following, now = 0, self._cluster.now()
+        self._following, self._is_replayed, now = 0, False, self._cluster.now()
         if self._final:
             self.standing = self.standing._replace(is_usable=True)
             self._answer(record, self._final)
@@ -405,21 +440,24 @@ class Instance:
 
     async def _attach(self, view: View, record: Record, facts: Facts) -> None:
         """Answer an election, and afterwards follow its winner, or rewind."""
-        self._error, self._final = "", None
-        self.standing = self.standing._replace(is_usable=True)
+        self._error = ""
+        self.standing = self.standing._replace(is_usable=self._is_replayed or self._final is not None)
         await self._server.follow(None)
         end = await self._server.read_end() if await self._server.is_detached() else None
-        self._answer(record, end and end.position)
-        if not (leader := _find_lead(view)) or not leader.lead:
-            return
+        if end:
+            self._is_replayed, self._final = True, None
+            self.standing = self.standing._replace(is_usable=True)
+        self._answer(record, end.position if end else self._final)
         if end is None:
-            self._note("it is replaying its log")
+            self._note("" if self._is_replayed else "it is replaying its log")
+        elif not (leader := _find_lead(view)) or not leader.lead:
+            return
         elif end.position.leads_to(leader.lead.start):
             # An outdated CIB could name a former primary, which must not get this node's confirmations.
             await self._cluster.commit(record, record)
             await self._server.set_lineage(record.lineage)
             self._answer(record, None)
-            self._following, self._has_lost = record.timeline, False
+            self._following, self._has_lost, self._progress = record.timeline, False, (0, 0.0)
             await self._server.follow(leader)
         elif not view.is_managed:
             self._note("its data has diverged from the primary's")
@@ -427,15 +465,17 @@ class Instance:
             await self._stop_server()  # a restart finds the end of the last whole record
             self._start_at = -float("inf")
         elif facts.lineage != record.lineage or end.position.timeline >= record.timeline:
-            await self._server.set_lineage("")
+            if facts.lineage:
+                await self._cluster.commit(record, record)  # an outdated CIB must not cost a rebuild
+                await self._server.set_lineage("")
             raise StepError("it may have commits that the primary lacks, so it needs a rebuild")
         else:
             self.standing = self.standing._replace(is_diverged=True, note="it is about to be rewound")
             if leader.lead.is_rewindable and self.node not in record.members:
-                await self._cluster.commit(record, record)
-                await self._stop_server()
-                self._cluster.log(f"rewinding from {record.primary}")
                 self._start_at = -float("inf")
+                await self._stop_server()
+                await self._cluster.commit(record, record)
+                self._cluster.log(f"rewinding from {record.primary}")
                 await self._server.rewind(leader, record.timeline)
 
     async def _complete_rewind(self, view: View, facts: Facts) -> None:
@@ -460,8 +500,8 @@ class Instance:
         if self.node in record.members or not is_due:
             self._note(self.standing.note or "it needs a copy of the database")
             return
+        await self._stop_server()  # first, so that it confirms nothing after the commit has shown it to be unlisted
         await self._cluster.commit(record, record)
-        await self._stop_server()
         self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
         self._final = None
         self._cluster.log(f"copying the database from {record.primary}")

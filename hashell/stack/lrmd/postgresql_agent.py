@@ -25,7 +25,7 @@ from hashell.ra.postgresql.files import Memory
 from hashell.ra.postgresql.interfaces import StepError
 from hashell.ra.postgresql.postmaster import Postmaster
 from hashell.ra.postgresql.programs import Programs
-from hashell.ra.postgresql.server import LocalServer
+from hashell.ra.postgresql.server import STOP_SECONDS, LocalServer
 from hashell.ra.postgresql.state_machine import Instance, Role
 from hashell.settings import NodeSettings
 from hashell.stack.background_tasks import BackgroundTasks
@@ -44,7 +44,7 @@ _VERSIONS = range(15, 19)
 _PLACES = ("bindir", "datadir", "pgport", "pghost", "system_user", "logfile")
 #: Seconds of a stop's timeout that are kept for ending the server by force.
 _RESERVE = 25.0
-_NO_RESPONSE = 2  # pg_isready's exit code
+_REFUSED, _NO_RESPONSE = 1, 2  # pg_isready's exit codes
 
 
 class _Unusable(Exception):
@@ -109,7 +109,7 @@ class _Host:
             raise _Unusable("The account that system_user names does not exist; install PostgreSQL") from None
         self._logfile = job.params.get("logfile") or f"/var/log/postgresql/hashell-{self._name}.log"
         self._postmaster = Postmaster(programs, job.resource, self._logfile)
-        memory = Memory(settings.state_dir / "postgresql" / f"{self._name}.json")
+        memory = Memory(settings.state_dir / "postgresql" / f"{self._name}.json", programs.datadir)
         self._server = LocalServer(self._node, programs, self._postmaster, memory)
         cib = CibClient(settings, "postgresql", with_history=False, on_diff=lambda _: self._link.wake())
         self._link: ElectionLink = ElectionLink(self._name, self._node, cib, AttrdClient(settings, "lrmd", timeout=5.0))
@@ -118,6 +118,7 @@ class _Host:
         self._stored = self.instance.role = Role(self._role_file.read_text() if self._role_file.exists() else "stopped")
         self._stepping: asyncio.Task[None] | None = None
         self._conflicts: list[str] = []
+        self._server.on_promotion = self._store_role
 
     async def close(self) -> None:
         await self._pause()
@@ -134,7 +135,6 @@ class _Host:
         return answer._replace(defects=(*answer.defects, *refusals, *self._conflicts))
 
     async def run(self, job: AgentJob) -> OperationResult:
-        self._server.stop_seconds = max((job.timeout or 120.0) - _RESERVE, (job.timeout or 0.0) / 3)
         if job.action == "start":
             await self._validate(job)
         if job.action != "stop" and (job.action == "start" or self.instance.role is not Role.STOPPED):
@@ -143,7 +143,7 @@ class _Host:
             case "monitor":
                 return await self._monitor((job.timeout or 20.0) / 2)
             case "start" | "stop" | "promote" | "demote":
-                async with self._acting():
+                async with self._acting(job.timeout or STOP_SECONDS):
                     await self._act(job.action)
             case "reload-agent" | "notify":
                 self._link.wake()
@@ -212,6 +212,8 @@ class _Host:
             return OperationResult(code, ExecStatus.DONE)
         self._resume()
         self._link.wake()
+        if self._server.is_stalled:
+            instance.failure = "the server cannot write its log, as on a hung disk"
         deadline = time.monotonic() + seconds
         while not instance.failure and not await self._responds(is_primary):
             if time.monotonic() > deadline and not await self._responds(is_primary):  # again, after a pause of the host
@@ -229,14 +231,19 @@ class _Host:
         programs = self._programs
         options = ("-q", "-h", programs.sockets, "-p", programs.port, "-d", "postgres", "-t", "2")
         result = await (await programs.begin(f"{programs.bindir}/pg_isready", *options)).wait()
+        if result.returncode == _REFUSED and programs.has_session:
+            with contextlib.suppress(StepError):
+                await self._postmaster.hasten_shutdown()
         return result.returncode != _NO_RESPONSE
 
     @contextlib.asynccontextmanager
-    async def _acting(self) -> AsyncIterator[None]:
-        await self._pause()
+    async def _acting(self, timeout: float) -> AsyncIterator[None]:
         try:
+            await self._pause()
+            self._server.stop_seconds = max(timeout - _RESERVE, timeout / 3)
             yield
         finally:
+            self._server.stop_seconds = STOP_SECONDS
             self._store_role()
             self._resume()
 

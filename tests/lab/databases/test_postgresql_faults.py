@@ -49,12 +49,15 @@ class DiskCluster(Cluster):
             return
         image = HOME / "nodes" / str(host.number) / "database.ext4"
         if not image.exists():
-            subprocess.run(["mkfs.ext4", "-q", "-m0", str(image), "1500M"], check=True, capture_output=True)
+            contents = ("-d", str(host.place(_DISK)))
+            subprocess.run(["mkfs.ext4", "-q", "-m0", *contents, str(image), "1500M"], check=True, capture_output=True)
         attach = f"losetup -nO NAME -j {image} | grep . || losetup -f --show {image}"
         device = subprocess.run(attach, shell=True, check=True, capture_output=True, text=True).stdout.strip()
         number = os.stat(device).st_rdev
         node = f"mknod /dev/database b {os.major(number)} {os.minor(number)}"
-        host.run("sh", "-ec", f"{node}; mount /dev/database {_DISK}; chown postgres: {_DISK}", check=True)
+        host.run(
+            "sh", "-ec", f"{node}; mount /dev/database {_DISK}; chown postgres: {_DISK}; chmod 755 {_DISK}", check=True
+        )
         subprocess.run(["losetup", "-d", device], check=True)  # takes effect when the host ends
 
 

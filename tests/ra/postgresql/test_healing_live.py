@@ -38,7 +38,7 @@ def wait_for_rows(site: Site, expected: str) -> None:
 
 
 def list_old_copies(site: Site) -> list[str]:
-    return sorted(path.name for path in site.files.glob("*.old*"))
+    return sorted(path.name for path in site.files.glob("node*old*"))
 
 
 def test_lost_primary_is_rewound_and_a_lagging_successor_fetches_the_last_commit(site: Site) -> None:
@@ -59,7 +59,7 @@ def test_lost_primary_is_rewound_and_a_lagging_successor_fetches_the_last_commit
 def test_crashed_primary_restarts_in_place_and_a_second_crash_fails_over(site: Site) -> None:
     timeline = site.read_record().timeline
     site.query("node1", "INSERT INTO rows VALUES (1)")
-    site.kill_server("node1")
+    site.signal_server("node1", signal.SIGKILL)
     assert site.wait_until_redundant() == "node1"
     assert site.read_record().timeline == timeline
     wait_until(lambda: "has crashed" in site.run("status"), "the report of the crash")
@@ -107,13 +107,16 @@ def test_standby_beyond_the_limit_of_its_slot_is_copied(unstarted: Site) -> None
     site = unstarted
     site.start("conf.max_slot_wal_keep_size=16MB", "conf.wal_keep_size=0")
     site.run("-y", "-w", "node", "standby", "node3")
+    (site.files / "node3.old").mkdir()
+    (site.files / "node3.old/own").touch()
+    shutil.chown(site.files / "node3.old", "postgres")
     for number in range(1, 5):
         site.query("node1", f"INSERT INTO rows VALUES ({number}); SELECT pg_switch_wal()")
         site.query("node1", "CHECKPOINT")
     site.run("-y", "node", "online", "node3")
     site.wait_until_redundant()
     wait_for_rows(site, "1 2 3 4")
-    assert list_old_copies(site) == ["node3.old"]
+    assert list_old_copies(site) == ["node3.hashell-old", "node3.old"] and (site.files / "node3.old/own").exists()
 
 
 def test_overrides_cannot_defeat_the_replication(site: Site) -> None:
@@ -135,3 +138,23 @@ def test_standby_that_is_promoted_by_hand_acknowledges_nothing_and_keeps_its_dat
     wait_until(lambda: "needs a rebuild" in site.run("status"), "the report")
     assert site.read_record().primary == "node1"
     assert not list_old_copies(site)
+
+
+def test_smart_shutdown_does_not_leave_a_primary_that_refuses_clients(site: Site) -> None:
+    site.run_program("pg_ctl", "stop", "-W", "-m", "smart", "-D", str(site.files / "node1"))
+    wait_until(lambda: "has crashed" in site.run("status"), "the restart")
+    site.query(site.wait_until_redundant(), "INSERT INTO rows VALUES (1)")
+    wait_for_rows(site, "1")
+
+
+def test_commits_of_a_server_that_ran_outside_the_cluster_are_not_rewound(site: Site) -> None:
+    site.cut_power("node1")
+    site.query(site.wait_until_redundant("node2", "node3"), "INSERT INTO rows VALUES (1)")
+    data = ("-D", str(site.files / "node1"))
+    options = f"-p {site.ports['node1']} -k {site.files} -c listen_addresses="
+    site.run_program("pg_ctl", "start", *data, "-l", str(site.files / "manual.log"), "-o", options)
+    site.query("node1", "INSERT INTO rows VALUES (2)")
+    site.run_program("pg_ctl", "stop", *data)
+    site.power_on("node1")
+    wait_until(lambda: "needs a rebuild" in site.run("status"), "the report")
+    assert site.query("node1", _ROWS) == "2"

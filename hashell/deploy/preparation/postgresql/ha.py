@@ -50,7 +50,7 @@ class PostgresqlHa(Postgresql):
     paf = ""  #: the primitive of PAF that this wizard replaces
 
     def inspect(self) -> None:
-        self._server, self._clone, self._has_address = f"{self.values['id']}-server", "", False
+        self.server, self._clone, self._has_address = f"{self.values['id']}-server", "", False
         if query := self.query:
             for each in query.primitives():
                 profile = profile_of(query.agent(each))
@@ -86,11 +86,11 @@ class PostgresqlHa(Postgresql):
         words = [name_value(CONF + name, value) for name, value in self._settings.items()]
         for prefix, lines in rules.items():
             words += [name_value(f"{prefix}{number}0", rule) for number, rule in enumerate(dict.fromkeys(lines), 1)]
-        server, *others = text.replace("\\\n", " ").strip().splitlines()
-        head, _, operations = server.partition(" op start ")
+        server, *others = re.sub(r"\\\n\s*", "", text).strip().splitlines()
+        head, _, operations = server.partition(" op ")
         if self._has_address:
             others = [line for line in others if not re.search(rf"\s{re.escape(self.values['id'])}-ip[\s:]", line)]
-        return format_text("\n".join([f"{head} {' '.join(words)} op start {operations}", *others, ""]))
+        return format_text("\n".join([f"{head} {' '.join(words)} op {operations}", *others, ""]))
 
     def check_unmanaged(self) -> Iterator[Diagnostic]:
         if not self.paf:

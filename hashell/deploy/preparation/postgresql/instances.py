@@ -90,11 +90,6 @@ class Postgresql(Preparation):
         def rank(name: str) -> tuple[bool, ...]:
             facts = self.instances[name]
             return name in self._erased, not facts.get("data"), bool(facts.get("copy")), not facts.get("system")
-                name in self._erased,
-                not instance.get("data"),
-                bool(instance.get("copy")),
-                not instance.get("system"),
-            )
 
         return min(self.instances, key=rank)
 

@@ -51,7 +51,7 @@ def _read_position(control: Facts) -> tuple[int, ...]:
 
 def replace_paf(session: Session, preparation: PostgresqlHa, text: str, primary: str) -> None:
     """Replace the stopped clone and its records in one commit. Raises HashellError."""
-    space, server = session.workspace, f"{preparation.values['id']}-server"
+    space, server = session.workspace, preparation.server
     record = election.override_record(None, primary, secrets.token_hex(4)).format()
     text += f'property {election.SET_ID}: {election.PREFIX}{server}="{record}"\n'
     with space.change(is_explicit=True) as before:

@@ -51,6 +51,8 @@ _PREPARATIONS: dict[str, type[Preparation]] = {
 }
 #: How long new replicas may take to become promotable.
 _REPLICA_SECONDS = 180.0
+#: The rate, in KiB per second, for which the wait for a new standby allows.
+_SLOWEST_COPY = 10240
 
 
 class Job:
@@ -211,6 +213,8 @@ def _run_command(session: Session, words: list[str]) -> ExitCode:
 
 def _wait_for_service(session: Session, job: Job) -> ExitCode:
     """Wait until the wizard's resources run, and until their replicas could take over."""
+    if isinstance(job.preparation, PostgresqlHa) and not job.is_configured:
+        _wait_for_election(session, job.preparation)
     goals = [Goal(name, GoalState.CONFIGURED) for name in job.primitives]
     if code := wait_for_transition(session, take_baseline(session), goals=goals, step=f"starting {job.name}"):
         return code
@@ -222,6 +226,18 @@ def _wait_for_service(session: Session, job: Job) -> ExitCode:
     promoted = (record.primary for name in job.primitives if (record := read_record(session.cib().root, name)))
     session.tell(*job.preparation.list_advice(next(promoted, "")))
     return ExitCode.OK
+
+
+def _wait_for_election(session: Session, preparation: PostgresqlHa) -> None:
+    """Wait until the agent lists every node. It elects and copies between transitions, while the cluster is idle."""
+    size = int(preparation.instances[preparation.primary].get("size") or 0)
+    for _ in attempts(_REPLICA_SECONDS + size / _SLOWEST_COPY, 1.0):
+        record = read_record(session.cib().root, preparation.server)
+        missing = preparation.site.hosts.keys() - (record.members if record and not record.ballot else ())
+        if not missing:
+            break
+        session.show_progress(f"waiting for the database on {' '.join(sorted(missing))}")
+    session.show_progress("")
 
 
 def _wait_until_healthy(session: Session) -> list[Diagnostic]:

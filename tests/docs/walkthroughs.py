@@ -44,6 +44,7 @@ _QUORUM = "docs/operate/quorum.md"
 _BACK = "docs/migrate/back-to-pacemaker.md"
 _POSTGRESQL = "docs/recipes/postgresql.md"
 _POSTGRESQL_HA = "docs/recipes/postgresql-ha.md"
+_POSTGRESQL_BACKUPS = "docs/recipes/postgresql-backups.md"
 _PGSQL = "docs/recipes/postgresql-replicated.md"
 _PAF = "docs/recipes/postgresql-paf.md"
 _GALERA = "docs/recipes/galera.md"
@@ -87,7 +88,16 @@ class Walkthrough(Enum):
     BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
-    POSTGRESQL_HA = _list_database_excerpts(_POSTGRESQL_HA)
+    POSTGRESQL_HA = (
+        *_list_database_excerpts(_POSTGRESQL_HA),
+        Excerpt(_POSTGRESQL_HA, "Connecting", "console"),
+        Excerpt(_POSTGRESQL_HA, "Settings and access rules", "console"),
+        Excerpt(_POSTGRESQL_HA, "Adding or replacing a node", "console"),
+        Excerpt(_POSTGRESQL_BACKUPS, "Backups with pgBackRest", "console"),
+        Excerpt(_POSTGRESQL_BACKUPS, "Restoring to a point in time", "console"),
+        Excerpt(_POSTGRESQL_BACKUPS, "Minor upgrades", "console"),
+        Excerpt(_POSTGRESQL_BACKUPS, "Major upgrades", "console"),
+    )
     PGSQL = (*_list_database_excerpts(_PGSQL), Excerpt(_PGSQL, "Recovering without a standby", "console"))
     PAF = (
         *_list_database_excerpts(_PAF),

@@ -100,6 +100,12 @@ class Scenario:
         self._check_health()
         assert self._primary == target
 
+    def convert(self, recipe: Recipe) -> None:
+        """Hand the database over to another recipe's agent, with the setup on that recipe's page."""
+        self._recipe = recipe
+        self.run_section(DatabaseSection.SETUP, self._primary)
+        self._check_health()
+
     def reboot_primary(self, *repair: str) -> None:
         """Reboot the primary's host, and check that it hands over without a failure, a fencing or a lost write.
 

@@ -134,7 +134,7 @@ def test_major_upgrade_keeps_the_data(cluster: Cluster) -> None:
         shutil.copytree(prefix, host.place(_NEXT_VERSION), symlinks=True, dirs_exist_ok=True)
     primary = find_primary(cluster)
     query(primary, "CREATE TABLE upgraded AS SELECT 17 AS id")
-    assert follow(cluster, "Major upgrades") == primary
+    assert follow(cluster, "Major upgrades", "^pg_upgradecluster", r"\g<0> --force-packages") == primary
     check_everywhere(cluster, "SELECT id, current_setting('server_version_num')::int / 10000 FROM upgraded", "17|18")
     cluster.run_steps(RECIPE.read_steps("Planned switchover"), primary)
     assert find_primary(cluster) != primary

@@ -22,6 +22,7 @@ from tests.support.hashellcommand import CIB
 ADDRESSES = "node1=192.0.2.201 node2=192.0.2.202"
 RECIPES = {
     "web-systemd": ("nginx", "ip=192.0.2.100 cidr_netmask=24"),
+    "postgresql-ha": ("postgresql-ha", "ip=192.0.2.104 read_ip=192.0.2.105 cidr_netmask=24"),
     "postgresql-paf": ("postgresql-paf", "ip=192.0.2.104 cidr_netmask=24"),
     "nfs-drbd": ("nfs-drbd", "ip=192.0.2.105 cidr_netmask=24 clients=192.0.2.0/24 disk=/dev/x"),
     "fencing-redfish": ("fencing-redfish", "username=lab password=lrm:// delay=10s password_file=/x"),
@@ -33,7 +34,7 @@ def normalize(text):
     stickiness = re.findall(r"resource-stickiness=\d+", text)
     text = re.sub(r"^(#|rsc_defaults).*", "", text, flags=re.MULTILINE)
     lines = [" ".join(line.split()) for line in format_text(text).replace("\\\n", " ").splitlines() if line.strip()]
-    ignored = r"^(order|colocation) \S+|( meta)? resource-stickiness=\d+|\bnfs-(?=disk|files|share)"
+    ignored = r"^(order|colocation) \S+| hba\.\d+=\".*?\"|( meta)? resource-stickiness=\d+|\bnfs-(?=disk|files|share)"
     return sorted(re.sub(ignored, "", line) for line in lines), stickiness
 
 

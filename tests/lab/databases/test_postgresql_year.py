@@ -134,6 +134,10 @@ def test_major_upgrade_keeps_the_data(cluster: Cluster) -> None:
         shutil.copytree(prefix, host.place(_NEXT_VERSION), symlinks=True, dirs_exist_ok=True)
     primary = find_primary(cluster)
     query(primary, "CREATE TABLE upgraded AS SELECT 17 AS id")
+    # Debian's 17.12 gives columns the option pg_attver, which conda-forge's 18.6 rejects.
+    reset = "UPDATE pg_attribute SET attoptions = NULL WHERE attoptions IS NOT NULL"
+    for name in query(primary, "SELECT datname FROM pg_database WHERE datallowconn").split():
+        primary.run("runuser", "-u", "postgres", "--", "psql", "-c", reset, name, check=True)
     assert follow(cluster, "Major upgrades", "^pg_upgradecluster", r"\g<0> --force-packages") == primary
     check_everywhere(cluster, "SELECT id, current_setting('server_version_num')::int / 10000 FROM upgraded", "17|18")
     cluster.run_steps(RECIPE.read_steps("Planned switchover"), primary)

@@ -45,6 +45,7 @@ class Layout:
 
 WEB = Layout("site-web.crm", nodes=2, has_voter=True, address="192.0.2.100")
 POSTGRESQL = Layout("site-postgresql.crm", nodes=3, has_voter=False, address="192.0.2.104")
+PAF = Layout("site-postgresql-paf.crm", nodes=3, has_voter=False, address=POSTGRESQL.address)
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""examples/site-postgresql.crm on hosts that already have databases. The tests share a site, in order."""
+"""examples/site-postgresql-paf.crm on hosts that already have databases. The tests share a site, in order."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 from tests.lab.harness import bare
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.sites.database import query
-from tests.lab.sites.site import CLUSTER_STATE, POSTGRESQL, Site
+from tests.lab.sites.site import CLUSTER_STATE, PAF, Site
 
 pytestmark = pytest.mark.timeout(1800)
 WANTED, UNWANTED = Host(2), Host(3)
@@ -19,7 +19,7 @@ COUNT = "SELECT count(*) FROM orders"
 
 @pytest.fixture(scope="module")
 def site(lab: None) -> Iterator[Site]:
-    with Site.create(POSTGRESQL) as site:
+    with Site.create(PAF) as site:
         for host, table in ((WANTED, "orders"), (UNWANTED, "leftovers")):
             bare.install(host, "postgresql")
             query(host, f"CREATE TABLE {table} AS SELECT generate_series(1, {ROWS}) AS id")
@@ -34,18 +34,18 @@ def test_two_databases_give_one_error_and_keep_running(site: Site) -> None:
 
 def test_several_faults_give_one_report(site: Site) -> None:
     with site.mistype_password(), site.occupy_address():
-        site.refuse("node2.*node3", "refused", f"{POSTGRESQL.address} is in use", ignored=CLUSTER_STATE)
+        site.refuse("node2.*node3", "refused", f"{PAF.address} is in use", ignored=CLUSTER_STATE)
 
 
 def test_database_that_is_not_erased_becomes_the_primary_despite_interruptions(site: Site) -> None:
-    script = site.script.replace(f"ip={POSTGRESQL.address}", f"ip={POSTGRESQL.address} erase={UNWANTED.name}")
+    script = site.script.replace(f"ip={PAF.address}", f"ip={PAF.address} erase={UNWANTED.name}")
     site.write_script(script.partition("cluster drill")[0])
     site.interrupt("node3: copy the database")
     site.interrupt("node3: copy the database", WANTED)
     site.interrupt("node3: copy the database", UNWANTED)
     site.interrupt("node2: stop PostgreSQL")
     site.succeed()
-    assert site.list_holders(POSTGRESQL.address) == [WANTED]
+    assert site.list_holders(PAF.address) == [WANTED]
     assert [query(host, COUNT) for host in site.hosts] == [ROWS] * 3
     (kept,) = UNWANTED.place("/var/lib/postgresql/17").glob("main.old-*")
     assert sum(file.stat().st_size for file in kept.glob("base/5/16[3-9][0-9][0-9]")) > int(ROWS) * 4

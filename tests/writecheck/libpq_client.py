@@ -1,6 +1,6 @@
 """A PostgreSQL client for lab hosts that commits rows through libpq: `libpq_client.py CONNINFO`.
 
-One connection writes all the time with libpq's default settings, and is reopened only after an error. Each line on
+One connection writes all the time with the given parameters, and is reopened only after an error. Each line on
 standard input also starts a search for the first moment at which a new connection can commit. Every commit is printed
 as `SOURCE KEY VALUE SENT ANSWERED`, where SOURCE is the number of the lasting connection, or `new`.
 """
@@ -17,7 +17,7 @@ import psycopg2
 
 _INTERVAL, _NEW_INTERVAL = 0.1, 0.2
 #: New connections overlap, so that one that hangs delays no other. They must not use up max_connections.
-_MAX_NEW, _NEW_TIMEOUTS = 20, "connect_timeout=2 keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=2000"
+_MAX_NEW, _NEW_TIMEOUTS = 20, "tcp_user_timeout=2000"
 
 
 def commit(connection, source):

@@ -33,7 +33,13 @@ class Cluster:
         self.before_power_off: Callable[[Host], object] = lambda _host: None
         self._image = image
         add_controller_addresses(f"{NET}.254")
-        power = Power(is_on, lambda number: self._power_off(Host(number)), lambda number: self.power_on(Host(number)))
+        #: The hosts whose boot is held, and whether the controller has switched each on.
+        self._held: dict[Host, bool] = {}
+        power = Power(
+            lambda number: self._held.get(Host(number), False) or is_on(number),
+            lambda number: self._power_off(Host(number)),
+            lambda number: self._switch_on(Host(number)),
+        )
         self.controller = Controller(f"{NET}.254", tuple(host.number for host in self.hosts), power, HOME / "redfish")
 
     @classmethod
@@ -88,6 +94,18 @@ class Cluster:
     def power_on(self, host: Host) -> None:
         self._boot(host)
         admin.start_enabled(host)
+
+    def hold_boot(self, host: Host) -> None:
+        """Keep a host in its firmware when the controller switches it on, until `finish_boot`."""
+        self._held[host] = False
+
+    def finish_boot(self, host: Host) -> float:
+        """Boot a held host, and return the monotonic time at which its services began to start."""
+        self._boot(host)
+        del self._held[host]
+        booted = time.monotonic()
+        admin.start_enabled(host)
+        return booted
 
     def reboot(self, host: Host) -> None:
         """Reboot a host through its systemd, and start its enabled units."""
@@ -164,9 +182,18 @@ class Cluster:
         # Lab hosts stop at basic.target, where pam_nologin still rejects the database accounts.
         host.start_unit("systemd-user-sessions")
 
+    def _switch_on(self, host: Host) -> None:
+        if host in self._held:
+            self._held[host] = True
+        else:
+            self.power_on(host)
+
     def _power_off(self, host: Host) -> None:
         self.before_power_off(host)
-        host.kill()
+        if self._held.get(host):
+            self._held[host] = False
+        else:
+            host.kill()
 
 
 class PacemakerCluster(Cluster):

@@ -1,13 +1,15 @@
-"""Three PostgreSQL nodes under hashell, Pacemaker or Patroni, and a client's host."""
+"""Three PostgreSQL nodes under hashell, Pacemaker or Patroni."""
 
 from __future__ import annotations
 
 import json
-import re
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
+from functools import cache
 
+from hashell.model import election
 from tests.docs.walkthroughs import DatabaseSection
 from tests.lab.databases.cluster import Cluster, PacemakerCluster
 from tests.lab.databases.recipes import RECIPES, VIRTUAL_IP
@@ -16,9 +18,7 @@ from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import run
 
-_RECIPE = RECIPES["paf"]
-#: The recipe's monitor interval on the primary, and Patroni's loop.
-CHECK_SECONDS = 5
+_NODES = 3
 
 
 class Stack(ABC):
@@ -30,6 +30,12 @@ class Stack(ABC):
     log: str
     crash_report: str
     datadir: str
+    #: The interval of the stack's checks of the primary.
+    check_seconds = 5
+    #: For how long after a crash the stack would treat another one on that node differently.
+    crash_memory_seconds = 0.0
+    #: Whether it needs no operator after a power loss, neither for a dead controller nor for the lost primary.
+    is_self_healing = True
 
     @classmethod
     @abstractmethod
@@ -37,8 +43,8 @@ class Stack(ABC):
         """Set up the nodes. They remain afterwards."""
 
     @abstractmethod
-    def connect(self, client: Host) -> str:
-        """Prepare the client's host, and return the libpq parameters that lead to the primary."""
+    def list_addresses(self) -> list[str]:
+        """Return the addresses among which a client looks for the primary."""
 
     @abstractmethod
     def wait_until_ready(self) -> Host:
@@ -49,77 +55,136 @@ class Stack(ABC):
         """Wait until the stack's next periodic check of the primary has ended."""
 
     @abstractmethod
-    def wait_for_fencing(self, victim: Host, since: float) -> float:
-        """Return the time from which a node that lost power at `since` must not write."""
+    def switch_over(self, primary: Host) -> None:
+        """Make a standby the primary, with the stack's command for that."""
+
+    @abstractmethod
+    def cut_power(self, victim: Host, *, with_controller: bool) -> None:
+        """Cut a node's power, and optionally that of its management controller. It does not boot before `boot`."""
+
+    @abstractmethod
+    def wait_for_fencing(self, victim: Host, since: float) -> None:
+        """Restore the power of the victim's controller, and wait for a fencing after `since` if the stack fences."""
+
+    @abstractmethod
+    def boot(self, victim: Host) -> float:
+        """Boot a node that has lost power, and return the monotonic time at which its services began to start."""
 
 
-class Hashell(Stack):
-    """The PAF recipe."""
+class _FencingStack(Stack):
+    """A cluster with fence devices, in which the primary of the clone `db` has a virtual IP."""
 
-    name = "hashell"
-    log, crash_report = "/var/log/hashell/hashell.log", "the instance has probably crashed"
     datadir = "/var/lib/postgresql/17/main"
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster, self.hosts = cluster, cluster.hosts
-        # The images have the packages, and Pacemaker's must not get hashell-tools.
-        steps = _RECIPE.read_steps(DatabaseSection.SETUP)
-        cluster.run_steps(step for step in steps if not step.command.startswith("apt-get "))
+
+    def list_addresses(self) -> list[str]:
+        return [VIRTUAL_IP]
+
+    def switch_over(self, primary: Host) -> None:
+        target = self.hosts[(self.hosts.index(primary) + 1) % len(self.hosts)]
+        run(primary, "-w", "resource", "move", "db", target.name)
+
+    def cut_power(self, victim: Host, *, with_controller: bool) -> None:
+        self._cluster.hold_boot(victim)
+        self._cluster.controller.moods[victim.number].hangs = with_controller
+        victim.kill()
+
+    def wait_for_fencing(self, victim: Host, since: float) -> None:
+        self._cluster.controller.calm()
+        self._cluster.wait_for_fencing(victim, since)
+
+    def boot(self, victim: Host) -> float:
+        return self._cluster.finish_boot(victim)
+
+    def _clean_up(self) -> Host:
+        """Clear the failures of earlier faults, also those of a fence device, and return the primary."""
+        wait_for("the virtual IP", lambda: self._cluster.list_holders(VIRTUAL_IP), 300, 1)
+        run(self.hosts[0], "-w", "resource", "cleanup")
+        (primary,) = self._cluster.list_holders(VIRTUAL_IP)
+        return primary
+
+
+class Hashell(_FencingStack):
+    """The recipe with hashell's own agent."""
+
+    name = "hashell"
+    log, crash_report = "/var/log/hashell/hashell.log", "the server had ended"
+    crash_memory_seconds = 60.0  # a second crash within this time causes a failover
 
     @classmethod
     @contextmanager
     def start(cls) -> Iterator[Stack]:
-        with Cluster.start(_RECIPE.nodes, build_image(_RECIPE.server, _RECIPE.packages)) as cluster:
+        with Cluster.start(_NODES, _build_hashell_image()) as cluster:
+            cluster.run_steps(RECIPES["postgresql"].read_setup())
             yield cls(cluster)
 
-    def connect(self, client: Host) -> str:
-        return f"host={VIRTUAL_IP}"
+    def wait_until_ready(self) -> Host:
+        wait_for("a record with two synchronous standbys", self._has_all_standbys, 180, 1)
+        return self._clean_up()
+
+    def wait_for_check(self, primary: Host) -> None:
+        """Return at once, because the agent notices a crash without waiting for its monitor."""
+
+    def _has_all_standbys(self) -> bool:
+        shown = self.hosts[0].run("hashell", "configure", "get_property", f"{election.PREFIX}db-server").stdout
+        record = election.Record.parse(shown)
+        return len(record.members) == _NODES and record.copies > 0 and not record.ballot
+
+
+@cache
+def _build_hashell_image() -> str:
+    recipe = RECIPES["postgresql"]
+    return build_image(recipe.server, recipe.packages)
+
+
+class Pacemaker(_FencingStack):
+    """The PAF recipe, typed into hashell's shell on nodes that run Corosync and Pacemaker."""
+
+    name = "Pacemaker"
+    log, crash_report = "/var/log/pacemaker/pacemaker.log", "the instance has probably crashed"
+    is_self_healing = False
+
+    @classmethod
+    @contextmanager
+    def start(cls) -> Iterator[Stack]:
+        with PacemakerCluster.start(_NODES, f"{peerlab.library_layer()}:{extras.paf_image()}") as cluster:
+            # The image has the packages, and must not get hashell-tools.
+            steps = RECIPES["paf"].read_steps(DatabaseSection.SETUP)
+            cluster.run_steps(step for step in steps if not step.command.startswith("apt-get "))
+            yield cls(cluster)
 
     def wait_until_ready(self) -> Host:
-        wait_for("the virtual IP", lambda: self._cluster.list_holders(VIRTUAL_IP), 300, 1)
-        run(self.hosts[0], "-w", "resource", "cleanup", "db")
-        (primary,) = self._cluster.list_holders(VIRTUAL_IP)
-        self._cluster.run_steps(_RECIPE.read_steps(DatabaseSection.CHECK), primary)
+        primary = self._clean_up()
+        self._cluster.run_steps(RECIPES["paf"].read_steps(DatabaseSection.CHECK), primary)
         return primary
 
     def wait_for_check(self, primary: Host) -> None:
         running = "pgrep -f 'pgsqlms [m]onitor' >/dev/null"
         primary.run("sh", "-c", f"until {running}; do sleep 0.01; done; while {running}; do :; done", check=True)
 
-    def wait_for_fencing(self, victim: Host, since: float) -> float:
-        return self._cluster.wait_for_fencing(victim, since)
-
-
-class Pacemaker(Hashell):
-    """The same recipe, typed into hashell's shell on nodes that run Corosync and Pacemaker."""
-
-    name = "Pacemaker"
-    log = "/var/log/pacemaker/pacemaker.log"
-
-    @classmethod
-    @contextmanager
-    def start(cls) -> Iterator[Stack]:
-        with PacemakerCluster.start(_RECIPE.nodes, f"{peerlab.library_layer()}:{extras.paf_image()}") as cluster:
-            yield cls(cluster)
-
 
 class Patroni(Stack):
-    """Patroni and etcd on every node, and HAProxy with Patroni's example configuration on the client's host.
+    """Patroni and etcd on every node, with the fastest settings that lose no commit.
 
-    Without `synchronous_mode`, a failover may lose commits. `ttl` is the least that Patroni accepts, and its loop is as
-    short as the other stacks' monitor interval. HAProxy checks every second, instead of the example's three.
+    Without `synchronous_mode`, a failover may lose commits. `ttl` and `loop_wait` are the least that Patroni accepts.
+    With the default `primary_start_timeout`, a crashed server is restarted in place, as on the other stacks.
     """
 
     name = "Patroni"
     log, crash_report = "/var/log/postgresql/patroni.log", "Postgresql is not running"
     datadir = "/var/lib/postgresql/17/patroni"
+    check_seconds = 1
+    _TTL = 20
+    _CONTROL = ("patronictl", "-c", "/etc/patroni/config.yml")
 
     def __init__(self) -> None:
-        self.hosts = [Host(number) for number in range(1, _RECIPE.nodes + 1)]
+        self.hosts = [Host(number) for number in range(1, _NODES + 1)]
         self._addresses = {host: admin.addresses(host.number)[0] for host in self.hosts}
+        self._sync_standby = ""
         for host in self.hosts:
-            admin.switch_on(host, extras.patroni_image())
-            host.start_unit("systemd-user-sessions")
+            self._switch_on(host)
             host.write("/etc/default/etcd", self._configure_etcd(host))
             host.write("/etc/patroni/config.yml", json.dumps(self._configure_patroni(host)))
         for host in self.hosts:
@@ -133,33 +198,44 @@ class Patroni(Stack):
         peerlab.down()
         yield cls()
 
-    def connect(self, client: Host) -> str:
-        example = self.hosts[0].read("/usr/share/doc/patroni/examples/haproxy.cfg")
-        assert "inter 3s" in example
-        example = example.replace("inter 3s", "inter 1s")
-        servers = (
-            f"server {host.name} {ip}:5432 maxconn 100 check port 8008\n" for host, ip in self._addresses.items()
-        )
-        client.write("/root/haproxy.cfg", re.sub(r"(?m)^\s*server .*\n", "", example) + "".join(servers))
-        client.run("sh", "-c", "haproxy -D -f /root/haproxy.cfg >/dev/null 2>&1", check=True)
-        return "host=127.0.0.1 port=5000"
+    def list_addresses(self) -> list[str]:
+        return list(self._addresses.values())
 
     def wait_until_ready(self) -> Host:
         def find_leader() -> Host | None:
-            listing = self.hosts[0].run("patronictl", "-c", "/etc/patroni/config.yml", "list", "-f", "json")
+            listing = self.hosts[0].run(*self._CONTROL, "list", "-f", "json")
             members = {(each["Role"], each["State"]): each["Member"] for each in json.loads(listing.stdout or "[]")}
             if members.keys() != {("Leader", "running"), ("Sync Standby", "streaming"), ("Replica", "streaming")}:
                 return None
+            self._sync_standby = members["Sync Standby", "streaming"]
             return next(host for host in self.hosts if host.name == members["Leader", "running"])
 
-        return wait_for("a leader and two standbys", find_leader, 180, 2)
+        return wait_for("a leader and two standbys", find_leader, 180, 1)
 
     def wait_for_check(self, primary: Host) -> None:
         offset = len(primary.read(self.log))
         wait_for("Patroni's next loop", lambda: "with the lock" in primary.read(self.log)[offset:], step=0.05)
 
-    def wait_for_fencing(self, victim: Host, since: float) -> float:
-        return since + 1  # Patroni does not fence. The host was off by then, and stays off.
+    def switch_over(self, primary: Host) -> None:
+        roles = ("--leader", primary.name, "--candidate", self._sync_standby)
+        result = primary.run(*self._CONTROL, "switchover", *roles, "--force", check=True)
+        assert "Successfully switched over" in result.stdout, result.stdout
+
+    def cut_power(self, victim: Host, *, with_controller: bool) -> None:
+        victim.kill()
+
+    def wait_for_fencing(self, victim: Host, since: float) -> None:
+        """Return at once, because Patroni does not fence."""
+
+    def boot(self, victim: Host) -> float:
+        self._switch_on(victim)
+        booted = time.monotonic()
+        victim.run("systemctl", "start", "--no-block", "etcd", "patroni", check=True)
+        return booted
+
+    def _switch_on(self, host: Host) -> None:
+        admin.switch_on(host, extras.patroni_image())
+        host.start_unit("systemd-user-sessions")
 
     def _configure_etcd(self, host: Host) -> str:
         peer, client = (f"http://{self._addresses[host]}:{port}" for port in (2380, 2379))
@@ -172,13 +248,24 @@ class Patroni(Stack):
 
     def _configure_patroni(self, host: Host) -> dict[str, object]:
         ip = self._addresses[host]
+        shared = {
+            "synchronous_mode": True,
+            "ttl": self._TTL,
+            "loop_wait": self.check_seconds,
+            "retry_timeout": (self._TTL - self.check_seconds) // 2,
+            "postgresql": {
+                "use_pg_rewind": True,
+                # A standby retries as often as in the PAF recipe, instead of every 5 s.
+                "parameters": {"wal_log_hints": "on", "wal_retrieve_retry_interval": "500ms"},
+            },
+        }
         return {
             "scope": "db",
             "name": host.name,
             "log": {"dir": "/var/log/postgresql"},
             "restapi": {"listen": f"{ip}:8008", "connect_address": f"{ip}:8008"},
             "etcd3": {"hosts": [f"{each}:2379" for each in self._addresses.values()]},
-            "bootstrap": {"dcs": {"synchronous_mode": True, "ttl": 20, "loop_wait": CHECK_SECONDS, "retry_timeout": 7}},
+            "bootstrap": {"dcs": shared},
             "postgresql": {
                 "listen": "0.0.0.0:5432",
                 "connect_address": f"{ip}:5432",
@@ -198,3 +285,13 @@ class Patroni(Stack):
                 ],
             },
         }
+
+
+class SlowLoopPatroni(Patroni):
+    """Patroni with the longest loop that its shortest `ttl` allows.
+
+    The leader key is renewed once per loop, so it expires sooner after a power loss. All other reactions are slower.
+    """
+
+    name = "Patroni-14s"
+    check_seconds = 14

@@ -185,8 +185,8 @@ def patroni_image() -> str:
 
 
 def postgresql_client_image() -> str:
-    """Return the lower directories of a host with psycopg2 and HAProxy."""
-    return f"{_layer('postgresql-client', ('haproxy', 'python3-psycopg2'))}:{peerlab._image()}"
+    """Return the lower directories of a host with psycopg2 and pgbench, which is in the server's package."""
+    return f"{_layer('pgbench', ('postgresql', 'python3-psycopg2'))}:{peerlab._image()}"
 
 
 def workstation_image() -> str:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import pwd
 import re
 import shlex
+import shutil
+import stat
 import subprocess
 from collections.abc import Mapping
 from pathlib import Path
@@ -142,6 +145,11 @@ class Instance:
             return describe_error(result) or "psql failed"
         return "" if result.stdout.strip() == "off" else "the server is a standby"
 
+    def find_full_directory(self, needed: int) -> Path | None:
+        """Return a directory of the data, the WAL or a tablespace that has fewer than `needed` bytes free."""
+        directories = (self.datadir, self.datadir / "pg_wal", *self.datadir.glob("pg_tblspc/*"))
+        return next((each for each in directories if each.is_dir() and shutil.disk_usage(each).free < needed), None)
+
     def is_streaming(self) -> bool:
         """Return whether the instance is a standby that receives WAL."""
         query = "SELECT status FROM pg_stat_wal_receiver"
@@ -163,11 +171,24 @@ class Instance:
 
         PostgreSQL 12 or later ignores a recovery template, while PAF's probe returns "invalid parameter" if one exists.
         """
-        if not self.hold_file.exists():
+        if self.hold_file.exists():
+            return
+        try:
             write_atomically(self.hold_file, _HOLD_TEXT, mode=0o644)
+        except OSError as error:
+            if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+                raise
+            # An empty file needs no block. Its mode distinguishes it from a template of the user.
+            self.hold_file.touch(mode=0)
+            sync_directory(self.hold_file.parent)
 
     def is_held(self) -> bool:
-        return self.hold_file.is_file() and self.hold_file.read_bytes() == _HOLD_TEXT
+        if not self.hold_file.is_file():
+            return False
+        status = self.hold_file.stat()
+        if not status.st_size:
+            return not stat.S_IMODE(status.st_mode)
+        return self.hold_file.read_bytes() == _HOLD_TEXT
 
     def release(self) -> None:
         """End a hold, if there is one."""

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import shutil
+from pathlib import Path
+
 import pytest
 
 from hashell.model.diagnostics import HashellError
@@ -80,6 +83,82 @@ def test_crashed_standby_is_recovered(site: Site) -> None:
     site.stop(node, "immediate")
     guard(node)
     assert node.read_state() == "shut down in recovery"
+
+
+def crash_standby(site: Site, *, is_mounted: bool = False) -> Instance:
+    node = site.clone(is_mounted=is_mounted)
+    site.follow(node)
+    site.stop(node, "immediate")
+    return node
+
+
+def fill_disk(instance: Instance, left: int = 0) -> Path:
+    filler = instance.datadir / "filler"
+    filler.write_bytes(bytes(shutil.disk_usage(instance.datadir).free - left))
+    return filler
+
+
+@pytest.mark.parametrize("may_hold", [True, False])
+def test_standby_that_crashes_on_a_full_disk_is_held_and_catches_up_once_there_is_space(site: Site, may_hold) -> None:
+    node = site.clone(is_mounted=True)
+    site.follow(node)
+    # Only a failed replay ends the server. Its WAL receiver would retry if it had to create a segment.
+    site.query(site.primary, "INSERT INTO rows VALUES ('replicated')")
+    wait_until(lambda: "replicated" in site.query(node, "TABLE rows"), "the row's replication")
+    filler = fill_disk(node)
+    site.query(site.primary, "CREATE TABLE large AS SELECT generate_series(1, 10000)")
+    site.query(site.primary, "INSERT INTO rows VALUES ('later')")
+    wait_until(lambda: not node.is_running(), "the standby's crash")
+    with filler.open("ab") as file:  # the server has freed some space
+        file.write(bytes(shutil.disk_usage(node.datadir).free))
+    guard(node, may_hold=may_hold)
+    assert node.control_file.exists() and node.is_held()
+    assert not release_beside_primary(ignore, node)
+
+    filler.unlink()
+    assert release_beside_primary(ignore, node)
+    assert not node.hold_file.exists() and node.read_state() == "shut down in recovery"
+    site.follow(node)
+    wait_until(lambda: "later" in site.query(node, "TABLE rows"), "the standby's catching up")
+
+
+def test_standby_is_not_released_onto_a_nearly_full_disk(site: Site) -> None:
+    node = crash_standby(site, is_mounted=True)
+    fill_disk(node, left=20 << 20)
+    guard(node)
+    assert node.control_file.exists() and node.is_held()
+
+
+def test_standby_whose_recovery_fails_because_of_its_host_keeps_its_data(site: Site) -> None:
+    node = crash_standby(site)
+    (node.datadir / "pg_wal").rename(node.datadir / "unmounted")
+    events: list[object] = []
+    guard_instance(events.append, node, seconds=0)
+    assert node.control_file.exists() and node.is_held()
+    assert "pg_wal" in str(events[-1])
+    (node.datadir / "unmounted").rename(node.datadir / "pg_wal")
+    assert release_beside_primary(ignore, node)
+
+
+@pytest.mark.parametrize("damaged", ["table", "control file"])
+def test_damaged_standby_is_disabled(site: Site, damaged: str) -> None:
+    node = site.clone()
+    with (node.pgdata / "postgresql.conf").open("a") as file:
+        file.write("logging_collector = on\n")
+    site.follow(node)
+    # Without an image of the page in the WAL, the recovery has to read it.
+    site.query(site.primary, "ALTER SYSTEM SET full_page_writes = off")
+    site.stop(site.primary)
+    site.start(site.primary)
+    site.query(site.primary, "INSERT INTO rows VALUES ('replicated')")
+    wait_until(lambda: "replicated" in site.query(node, "TABLE rows"), "the row's replication")
+    (table,) = site.query(node, "CHECKPOINT; CHECKPOINT; SELECT pg_relation_filepath('rows')")[-1:]
+    site.stop(node, "immediate")
+    with (node.datadir / table if damaged == "table" else node.control_file).open("r+b") as file:
+        file.seek(12)  # after the control file's version, and in the header of the table's page
+        file.write(b"\xff" * 4)
+    guard(node)
+    assert not node.control_file.exists() and not node.is_held()
 
 
 def promote_primary_again(site: Site) -> None:
@@ -177,12 +256,13 @@ def test_held_instance_is_kept_out_once_the_cluster_has_no_list(site: Site) -> N
     assert not node.is_held() and node.read_state() == "shut down in recovery"
 
 
-def test_recovery_template_of_the_user_is_kept(site: Site) -> None:
+@pytest.mark.parametrize("text", ["standby_mode = on", ""])
+def test_recovery_template_of_the_user_is_kept(site: Site, text: str) -> None:
     node = site.clone()
-    node.hold_file.write_text("standby_mode = on")
+    node.hold_file.write_text(text)
     node.hold()
     node.release()
-    assert node.hold_file.read_text() == "standby_mode = on"
+    assert node.hold_file.read_text() == text
 
 
 def test_restarted_standby_reports_only_its_wal_segment_to_the_election(site: Site) -> None:

@@ -35,6 +35,8 @@ from hashell.workloads.paf.rebuild import Rebuild
 
 _PROBE_SECONDS, _STREAMING_SECONDS, _POLL_SECONDS = 120.0, 300.0, 0.5
 _WATCH_SECONDS = 2.0
+#: The pause after a standby has failed to recover.
+_RETRY_SECONDS = 30.0
 #: The limit for a rebuild over SSH, which itself detects a lost host.
 _REMOTE_SECONDS = 7 * 24 * 3600.0
 
@@ -72,7 +74,8 @@ def _review_hold(session: Session, instance: Instance, node: str) -> bool:
     elif instance.is_running():
         pass  # an administrator has started it
     elif not instance.check_primary(instance.read_conninfo()):
-        release_beside_primary(session.tell, instance)
+        if not release_beside_primary(session.tell, instance):
+            time.sleep(_RETRY_SECONDS)
     # A quorum is reported before the CIBs are merged, and this node's own may be outdated.
     elif _is_to_be_promoted(session.cib(), instance, node) and session.connection.run(session.cluster().wait_idle(30)):
         with session.accepting([Hazard.OUTDATED_REPLICA]):  # it only removes other nodes from the list

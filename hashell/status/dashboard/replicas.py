@@ -88,8 +88,10 @@ def _check_finding(board: Board, clone: str, node: str, finding: Finding, has_pr
     """Yield the problems that a server's answer shows. A connecting replica gets a notice."""
     state, phrase = finding.state, _PHRASES.get(finding.state, f"is {_label(finding)}")
     problem = _build_problem(clone, node, f"{phrase}: {finding.cause}")
-    if state is State.DISCONNECTED and has_primary:  # its score may indicate a remedy
-        scored = (each for each in board.unpromotable if (each.subject, each.node) == (clone, node))
+    if state is State.DISCONNECTED and has_primary:
+        # Its score may call for a rebuild. That would keep a wrong setting, which must therefore be corrected first.
+        remedies = () if finding.defects else board.unpromotable
+        scored = (each for each in remedies if (each.subject, each.node) == (clone, node))
         yield replace(next(scored, problem), what=problem.what, severe=False)
     elif state not in (State.CURRENT, State.DISCONNECTED):
         yield replace(problem, severe=state is State.BLOCKED, notice=state is State.CONNECTING)

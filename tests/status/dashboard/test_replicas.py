@@ -45,6 +45,16 @@ def test_unfit_standby_is_one_problem_with_its_cause(finding: Finding) -> None:
     assert [view.nodes for view in board.resources if view.problem] == [("n2",)]
 
 
+@pytest.mark.parametrize("finding", [WELL, DISCONNECTED])
+def test_misnamed_standbys_need_no_rebuild_and_block_the_primary(finding: Finding) -> None:
+    misnamed = finding._replace(defects=("application_name in primary_conninfo is 'n1'",))
+    cib = database(scores="1001 -1000 -1000", listed="n1", agent="pgsqlms")
+    problems = list_problems(assess(cib, reports(n1=BLOCKED, n2=misnamed, n3=misnamed)))
+    assert {each.remedy for each in problems} == {"why db n1", "why db n2", "why db n3"}
+    assert [each.node for each in problems if each.severe] == ["n1"]
+    assert [each.node for each in problems if "application_name" in each.what] == ["n2", "n3"]
+
+
 def test_blocked_primary_is_severe() -> None:
     (problem,) = list_problems(assess(database(), reports(n1=BLOCKED)))
     assert problem.node == "n1" and problem.severe

@@ -256,3 +256,17 @@ def test_only_a_listed_primary_claims_the_promotion(build, tmp_path, states, lis
 def test_status_names_the_standbys_that_do_not_follow_a_primary(build, states, scores, reported) -> None:
     notices = build_board(build(states, scores=scores)).unpromotable
     assert [each.remedy for each in notices if each.node] == [f"resource rebuild db {node}" for node in reported]
+
+
+@pytest.mark.parametrize("operation", ["start", "monitor"])
+def test_standby_that_fails_for_the_name_of_another_node_needs_no_rebuild(build, hashell, cib_file, operation) -> None:
+    cib = build("primary standby standby", scores="1001 -1000 1000")
+    (entry,) = cib.iterfind("status/node_state[@uname='node2']//lrm_resource[@id='db-server']/lrm_rsc_op")
+    entry.attrib.update({"operation": "start", "transition-key": entry.get("transition-key").replace(":7:", ":0:")})
+    reason = """Parameter "primary_conninfo" MUST contain 'application_name=node2'. It is currently set to ''"""
+    failure = {"id": "db-server_last_failure_0", "operation": operation, "rc-code": "2", "call-id": "9"}
+    failure |= {"interval": "15000" if operation == "monitor" else "0", "exit-reason": reason}
+    etree.SubElement(entry.getparent(), entry.tag, {**entry.attrib, **failure})
+    cib_file.write_bytes(etree.tostring(cib))
+    text = hashell("status").out
+    assert "application_name" in text and "rebuild" not in text

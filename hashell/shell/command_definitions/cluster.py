@@ -139,7 +139,8 @@ def _operation_commands() -> tuple[Command, ...]:
         Command("copy", "cluster.all_nodes:copy", "copy a file to the same path on other nodes",
                 (Argument("FILE", "files"), nodes),
                 "copy FILE [NODE…]\n\nKeeps the file's owner, group and mode.\n"
-                "Missing directories are created like those on this host.",
+                "Missing directories are created like those on this host.\n"
+                "Without -F, refuses a PostgreSQL file whose primary_conninfo has a node's own name.",
                 example="copy /etc/motd", needs="machine",
                 crmsh="same", changes_hosts=True),
         Command("diff", "cluster.all_nodes:diff", "compare a file on all nodes",

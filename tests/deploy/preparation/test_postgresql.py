@@ -7,7 +7,7 @@ import re
 import pytest
 
 from hashell.deploy.preparation.postgresql.paf import PostgresqlPaf
-from hashell.deploy.preparation.tasks import describe_stages
+from hashell.deploy.preparation.tasks import File, describe_stages
 from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
 from tests.docs.walkthroughs import REPO
 
@@ -85,6 +85,13 @@ def test_only_an_unused_copy_of_the_primary_is_deleted():
 def test_existing_database_admits_no_further_clients():
     assert "host all all" not in describe(inspect_nodes(FIRST, NONE, NONE))
     assert "host all all 10.0.0.0/8" in describe(inspect_nodes(FIRST, NONE, NONE, clients="10.0.0.0/8"))
+
+
+def test_only_a_separate_file_has_the_name_of_the_node():
+    stages = inspect_nodes(NONE, NONE, NONE).list_stages()
+    files = [task for stage in stages for tasks in stage.values() for task in tasks if isinstance(task, File)]
+    named = [file.path.rpartition("/")[2] for file in files if "application_name" in file.text]
+    assert named == ["cluster-node.conf"] * 3
 
 
 def test_manual_steps_make_the_same_settings():

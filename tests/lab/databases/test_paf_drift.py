@@ -213,12 +213,12 @@ def check_full_disk(scenario: Scenario) -> None:
 
 def check_files_that_paf_rejects(scenario: Scenario) -> None:
     """Break the standbys' settings during maintenance, because PAF would fail its next monitor, and then its stop."""
-    primary, file = scenario.primary, "$etc/conf.d/cluster.conf"
-    settings = quote(primary.read("/etc/postgresql/17/main/conf.d/cluster.conf"))
+    primary, file = scenario.primary, "$etc/conf.d/cluster-node.conf"
+    settings = quote(primary.read("/etc/postgresql/17/main/conf.d/cluster-node.conf"))
     copy = f"save {file}; printf %s {settings} >{file}; reload"
     for drift in (
         Drift(STANDBYS, copy, f"restore {file}", "application_name"),
-        Drift(STANDBY, f"save {file}; echo 'work_mem 8 MB' >>{file}", f"restore {file}", "cluster.conf is invalid"),
+        Drift(STANDBY, f"save {file}; echo 'work_mem 8 MB' >>{file}", f"restore {file}", "node.conf is invalid"),
     ):
         run(primary, "-w", "resource", "maintenance", "db", "on")
         run_script(scenario, drift.hosts, drift.change)

@@ -12,13 +12,17 @@ from hashell.deploy.preparation.tasks import Call, Command, File, Stage, Task
 from hashell.model.diagnostics import Diagnostic
 
 _SETTINGS = """\
+# The same on all nodes. After a change, run `hashell cluster copy` on this file, and reload every server.
 listen_addresses = '*'
 wal_keep_size = 1GB
 logging_collector = on
-primary_conninfo = 'host={ip} user={user}{port} application_name={node} \
-keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=7000'
 wal_receiver_timeout = 15s
 wal_retrieve_retry_interval = 500ms
+"""
+_NODE_SETTINGS = """\
+# This file has the name of its node. Never copy it to another one; shared settings belong in cluster.conf.
+primary_conninfo = 'host={ip} user={user}{port} application_name={node} \
+keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=7000'
 """
 # The start timeout gives a crashed standby time to replay its WAL.
 _GUARD = "[Service]\nExecStartPre=hashell resource guard\nTimeoutStartSec=1h\n"
@@ -81,7 +85,7 @@ class PostgresqlPaf(Postgresql):
         names = ", ".join(f'"{name}"' for name in site.hosts)
         primary: list[Task] = [
             self._build_creation(),
-            self._build_settings(self.primary),
+            *self._list_settings(self.primary),
             *self._list_access_rules(),
             # Commits must not wait for standbys while the wizard copies the database.
             Command("restart PostgreSQL as the primary", f"rm -f {synchronous}\nsystemctl restart {unit}"),
@@ -103,10 +107,11 @@ class PostgresqlPaf(Postgresql):
             ),
         ]
 
-    def _build_settings(self, node: str) -> File:
+    def _list_settings(self, node: str) -> list[File]:
         port = "" if self.port == DEFAULT_PORT else f" port={self.port}"
-        text = _SETTINGS.format(ip=self.values["ip"], user=self.values["user"], port=port, node=node)
-        return File(f"{self._confdir}/conf.d/cluster.conf", text)
+        text = _NODE_SETTINGS.format(ip=self.values["ip"], user=self.values["user"], port=port, node=node)
+        directory = f"{self._confdir}/conf.d"
+        return [File(f"{directory}/cluster.conf", _SETTINGS), File(f"{directory}/cluster-node.conf", text)]
 
     def _list_access_rules(self) -> Iterator[Command]:
         """Yield the additions to pg_hba.conf. An existing database keeps its rules for clients."""
@@ -133,7 +138,7 @@ class PostgresqlPaf(Postgresql):
         server = f"{self._bindir}/postgres"
         return [
             Call(f"copy {self._confdir} from {self.primary}", self._copy_configuration),
-            self._build_settings(name),
+            *self._list_settings(name),
             Command(f"copy the database from {self.primary}", clone),
             Command(title, swap),
             Command("check the configuration", f"runuser -u postgres -- {server} -D {self._confdir} -C port"),

@@ -41,7 +41,7 @@ READERS = {
         "stack/fencing_lease/packet_filter.py": 1, "stack/membership/daemon.py": 1,
         "stack/remoted/container_init.py": 1, "stack/supervisor/liveness_checks.py": 2,
         "stack/supervisor/process_cleanup.py": 1, "stack/tickle/sockets.py": 1, "stack/watchdog/device.py": 4,
-        "stack/watchdog/sbd.py": 5, "stack/wire/ipc/service_names.py": 2,
+        "ra/postgresql/postmaster.py": 1, "stack/watchdog/sbd.py": 5, "stack/wire/ipc/service_names.py": 2,
     },
     "an `open` method that opens a socket": {
         "stack/membership/ring_host.py": 1, "stack/wire/ipc/server.py": 1,
@@ -58,6 +58,7 @@ READERS = {
         "stack/stonithd/daemon.py": 2, "stack/supervisor/node_lock.py": 2, "stack/watchdog/self_fencing.py": 1,
         "stack/watchdog/stop_proof.py": 1, "history/fetcher.py": 2,
         "history/report_redaction.py": 2, "tui/cluster_changes/command_runner.py": 1,
+        "ra/postgresql/files.py": 2, "stack/lrmd/postgresql_agent.py": 2,
     },
 }  # fmt: skip
 _WHOLE_FILE = ("read_text", "read_bytes", "FileType", "ZipFile", "iterparse")

@@ -20,7 +20,7 @@ from lxml import etree
 from hashell.model.election import Record, read_record
 from tests.lab.databases.cluster import Cluster
 from tests.lab.databases.recipes import RECIPES, VIRTUAL_IP
-from tests.lab.databases.replication import cut_link
+from tests.lab.databases.replication import TOOLS, cut_link
 from tests.lab.harness.fencing import is_on
 from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import HOME, PEERLAB, Host, LabError, wait_for
@@ -38,6 +38,10 @@ _PSQL = ("runuser", "-u", "postgres", "--", "/usr/lib/postgresql/17/bin/psql", "
 _RECOVERY_SECONDS = 240
 
 pytestmark = pytest.mark.usefixtures("lab")
+
+
+def _run_tools(host: Host, script: str) -> str:
+    return host.run("sh", "-c", f"PATH=$(echo {TOOLS}):$PATH; {script}").stdout
 
 
 class DiskCluster(Cluster):
@@ -206,7 +210,7 @@ class Faults:
                     self._cluster.power_on(host)
 
     def _read_record(self, host: Host) -> Record | None:
-        output = host.run("cibadmin", "--query", "--scope", "configuration").stdout
+        output = _run_tools(host, "cibadmin --query --scope configuration")
         return read_record(etree.fromstring(f"<cib>{output}</cib>"), "db-server")
 
     def recover(self) -> None:
@@ -221,9 +225,9 @@ class Faults:
             sql = "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'quorum'"
             if {self.primary.name, *self.primary.run(*_PSQL, sql).stdout.split()} != names:
                 return False
-            votes = self.primary.run("corosync-quorumtool", "-l").stdout
+            votes = _run_tools(self.primary, "corosync-quorumtool -l")
             is_whole = all(host.name in votes for host in self._all)
-            is_idle = "S_IDLE" in self.primary.run("sh", "-c", 'crmadmin -S "$(crmadmin -qD)"').stdout
+            is_idle = "S_IDLE" in _run_tools(self.primary, 'crmadmin -S "$(crmadmin -qD)"')
             return (
                 is_whole
                 and is_idle

@@ -61,6 +61,7 @@ def guard_edit(cib: Cib) -> Iterator[None]:
     with _refusing():
         require_exact_values(before, cib)
     _print_notes(cib.notes[told:])
+    _check_servers(before, cib.root)
 
 
 def guard_request(
@@ -82,6 +83,7 @@ def guard_request(
     written = {part: dict(part.attrib) for part in parts.values()}
     with _refusing():
         require_exact_values(before, wanted)
+    _check_servers(before, wanted.root)
     if not wanted.notes:
         return after
     for given in [] if data is None else list(data.iter(etree.Element)):
@@ -93,6 +95,13 @@ def guard_request(
         return result
     errors = [each for each in judge_values(before, after) if isinstance(each, MisreadValue)]
     raise _build_error(errors or wanted.notes)
+
+
+def _check_servers(before: Element, after: Element) -> None:
+    from hashell.operations.server_checks import check_servers
+
+    with _refusing():
+        _print_notes(check_servers(before, after))
 
 
 def _repeat_rewrite(given: Element, part: Element, written: dict[Element, dict[str, str]], root: Element) -> None:

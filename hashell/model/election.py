@@ -21,6 +21,14 @@ STANDING_PREFIX = "#standing-"
 #: A private attribute per primitive, with a verb and a token. The node's agent deletes it, and obeys.
 ORDER_PREFIX = "#order-"
 RESTART, REBUILD = "restart", "rebuild"
+#: The beginnings of the notes about a copy, about any repair that is under way, and about one that has failed.
+COPYING = "it is being copied"
+REPAIRING = ("it is being ", "it is about to be rewound", "it is replaying ")
+FAILED_REPAIR = "it could not be "
+#: Ends the note of an instance that waits for an order.
+NEEDS_REBUILD = "so it needs a rebuild"
+#: Part of the defect of a server that has kept its former settings, and the defect of a primary without standbys.
+REFUSAL, ALONE = "the new settings", "it writes alone, so no other node can take over"
 
 
 class Record(NamedTuple):
@@ -110,6 +118,12 @@ def find_pair(cib: _Element, resource: str) -> _Element | None:
     """Return the `<nvpair>` with the record of a primitive, or None."""
     pairs = cib.iterfind(f"configuration/crm_config/cluster_property_set[@id='{SET_ID}']/nvpair")
     return next((pair for pair in pairs if pair.get("name") == PREFIX + resource), None)
+
+
+def list_recorded(cib: _Element) -> list[str]:
+    """Return the primitives that have a record."""
+    pairs = cib.iterfind(f"configuration/crm_config/cluster_property_set[@id='{SET_ID}']/nvpair")
+    return [name.removeprefix(PREFIX) for pair in pairs if (name := pair.get("name", "")).startswith(PREFIX)]
 
 
 def override_record(former: Record | None, node: str, token: str) -> Record:

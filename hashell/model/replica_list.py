@@ -97,6 +97,11 @@ def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[st
     return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)
 
 
+def list_electing(query: CibQuery) -> list[etree._Element]:
+    """Return the primitives whose agent keeps its own election."""
+    return [each for each in query.primitives() if profile_of(query.agent(each)).keeps_election]
+
+
 def find_electing(query: CibQuery, resource: str) -> str:
     """Return the primitive of a clone, given either's id, if its agent keeps its own election. Otherwise, return ""."""
     clone = _find_clone(query.root, resource)

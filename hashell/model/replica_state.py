@@ -52,6 +52,7 @@ class Answer(NamedTuple):
     minimums: Mapping[str, int] = MappingProxyType({})  #: settings that must not be lower on a standby
     shared: Mapping[str, str] = MappingProxyType({})  #: settings that must be equal on a standby
     pending: tuple[str, ...] = ()  #: the settings whose new value waits for a restart, if the cluster manages them
+    limit_changes: Mapping[str, int] = MappingProxyType({})  #: for those that bind a standby, by how much they rise
 
 
 class Command(NamedTuple):
@@ -93,6 +94,7 @@ class Replica(NamedTuple):
     node: str
     is_primary: bool
     finding: Finding
+    pending: tuple[str, ...] = ()  #: as in `Answer`
 
 
 def list_replicas(resource: str, reports: Mapping[str, Report]) -> list[Replica]:
@@ -104,7 +106,7 @@ def list_replicas(resource: str, reports: Mapping[str, Report]) -> list[Replica]
         own = Finding(answer.state, answer.cause, defects=answer.defects)
         if own.state is not State.UNKNOWN and (findings or answer.is_primary):  # the primary's next answer decides
             own = Finding(State.CONNECTING, "it has just started")
-        replicas.append(Replica(resource, node, answer.is_primary, findings.get(node, own)))
+        replicas.append(Replica(resource, node, answer.is_primary, findings.get(node, own), answer.pending))
     return replicas
 
 

@@ -11,9 +11,9 @@ from hashell.client.host import Host
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.model.timing.checks import NodeTiming, UnsafeTiming
-from hashell.model.workloads.postgresql import PAF, PGSQL
+from hashell.model.workloads.postgresql import OWN, PAF, PGSQL
 from hashell.settings import NodeSettings
-from hashell.workloads import drbd, libvirt, mariadb, postgresql
+from hashell.workloads import drbd, libvirt, mariadb, postgresql, postgresql_settings
 from hashell.workloads.needs import Primary, WriteTimeout, find_primaries
 
 _HOST_TIMEOUT = 10.0
@@ -21,6 +21,8 @@ _READERS = {"drbd": drbd.read_timeouts, "mariadb": mariadb.read_timeouts, "postg
 NEEDS = {"drbd": drbd.list_needs, "libvirt": libvirt.list_needs}  #: by workload, like the readers
 #: What a running instance needs, by profile.
 FAILOVER_NEEDS = {each: partial(postgresql.list_failover_needs, is_paf=each is PAF) for each in (PAF, PGSQL)}
+#: By profile, the test of new settings by the server's own program.
+SETTING_TESTS = {OWN: postgresql_settings.find_rejected}
 
 
 def check_write_timeout(subject: str, timeout: WriteTimeout, fencing_time: float) -> UnsafeTiming | None:

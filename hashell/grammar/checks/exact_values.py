@@ -15,6 +15,7 @@ from lxml.etree import _Element as Element
 
 from hashell.grammar.checks.ignored_settings import find_ignored_settings
 from hashell.grammar.checks.misread_values import Flaw, find_misread_values
+from hashell.grammar.checks.servers import find_server_flaws
 from hashell.grammar.diagnostics import ChangeNote, CheckError, CheckWarning, UnusableValue
 from hashell.grammar.edit.nvpairs import update_pair
 from hashell.grammar.editable_cib import Cib, object_id
@@ -23,6 +24,7 @@ from hashell.model.cib.feature_set import has_renamed_options
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.hazards import Hazard
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
+from hashell.model.replica_list import list_electing
 from hashell.model.values.durations import milliseconds
 from hashell.model.values.scalars import boolean
 
@@ -158,6 +160,8 @@ class _Change:
             objects = list(dict.fromkeys([*objects, *map(cib.top_of, users)]))
         if any(each.tag == "cluster_property_set" for each in (*self._old, *self._new)):  # an option has two names
             objects = list(dict.fromkeys([*objects, *cib.root.iterfind("configuration/crm_config/*")]))
+        if any(each.tag in ("meta_attributes", "node") for each in (*self._old, *self._new)):  # they size a clone
+            objects = list(dict.fromkeys([*objects, *map(cib.top_of, list_electing(cib.query))]))
         return _find_flaws(cib, objects, self.is_stored)
 
     @cached_property
@@ -177,6 +181,7 @@ def _find_flaws(cib: Cib, objects: list[Element], is_stored: Callable[[Element],
     for part in (part for element in objects for part in element.iter(etree.Element)):
         yield from find_misread_values(cib.query, part)
         yield from find_ignored_settings(cib.query, part, is_stored)
+        yield from find_server_flaws(cib, part)
     if any(each.tag == "cluster_property_set" for each in objects):
         yield from check_option_names(cib, is_stored)
 

@@ -6,7 +6,10 @@ from collections.abc import Generator, Iterator, Mapping
 from pathlib import PurePath
 from typing import Any
 
+from hashell.model.election import ALONE
 from hashell.model.replica_state import UNACKNOWLEDGED, Answer, Command, State
+from hashell.model.values.scalars import integer
+from hashell.model.workloads.postgresql_rules import check_setting
 from hashell.model.workloads.postgresql_settings import LIMITS, PREFIXES
 from hashell.model.workloads.profile import Profile
 
@@ -102,8 +105,11 @@ def query_own(params: Mapping[str, str], node: str) -> Generator[Command, str, A
     answer = _interpret(row, {"replication_slot_name": "managed"}, node, is_paf=False)
     defects = [*_check_values(row, ""), *_check_commits(row)]
     if answer.is_primary and not row["settings"]["synchronous_standby_names"]:
-        defects.append("it writes alone, so no other node can take over")
-    return answer._replace(defects=tuple(defects), minimums={}, shared={}, pending=tuple(sorted(row["pending"])))
+        defects.append(ALONE)
+    pending = row["pending"]
+    changes = {name: integer(pending[name]) - int(row["settings"][name]) for name in LIMITS if name in pending}
+    answer = answer._replace(defects=tuple(defects), minimums={}, shared={})
+    return answer._replace(pending=tuple(sorted(pending)), limit_changes=changes)
 
 
 def query_pgsql(params: Mapping[str, str], node: str) -> Generator[Command, str, Answer]:
@@ -236,5 +242,5 @@ PGSQL = _SERVER._replace(
     bans_standbys=lambda given: given.get("rep_mode") == "sync" and len(given.get("node_list", "").split()) >= 3,
     has_write_timeout=lambda given, _: "sync" in given.possible("rep_mode"),
 )  # fmt: skip
-OWN = _SERVER._replace(keeps_election=True, open_prefixes=PREFIXES, query=query_own)
+OWN = _SERVER._replace(keeps_election=True, open_prefixes=PREFIXES, check_setting=check_setting, query=query_own)
 PROFILES = {"postgresql": OWN, "pgsqlms": PAF, "pgsql": PGSQL}

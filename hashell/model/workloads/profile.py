@@ -35,6 +35,8 @@ class Profile(NamedTuple):
     holds_crashed_instances: bool = False  #: `resource guard` keeps them out of the agent's election; see `holds`
     keeps_election: bool = False  #: the agent keeps its own list in `model/election.py`'s record, and heals itself
     open_prefixes: tuple[str, ...] = ()  #: any parameter that begins with one of these is valid, and reloadable
+    #: For the name and value of such a parameter: a clause that says why it is unusable and a remedy, or None.
+    check_setting: Callable[[str, str], tuple[str, str] | None] = lambda name, value: None
     #: Whether, with these parameters, the agent runs `crm_resource --ban` for a standby whose data has diverged.
     bans_standbys: Callable[[Mapping[str, str]], bool] = lambda parameters: False
     #: Whether the primary waits for a lost replica for only a limited time, and then writes alone.

@@ -33,7 +33,7 @@ class KeptRecords:
     def list_notes(self) -> Iterator[Diagnostic]:
         """Yield the messages that say what was kept and what was ignored."""
         # Every promotable clone has a list of current replicas, and no hand-written file does.
-        kept, ignored = ([each for each in found if not each.is_kept_by_dc] for found in (self.kept, self.ignored))
+        kept, ignored = ([each for each in found if not each.is_kept_by_cluster] for found in (self.kept, self.ignored))
         if kept:
             yield RecordsKept(message=f"kept what the cluster has recorded about the data: {_join(kept)}")
         if ignored:
@@ -96,6 +96,14 @@ def _warn_of_loss(cib: Element, resource: str, effect: str) -> Diagnostic:
         "and promoting an outdated replica loses every write that it lacks",
         hint="keep the node with the current data running until the other replicas have caught up; "
         "override the records only if that data is lost for good, or if you have checked the replicas yourself",
+    )
+
+
+def describe_lost_election(cib: Element, resource: str) -> Diagnostic:
+    """Return the warning that the election record of a primitive in `cib` is dropped."""
+    return Warned(
+        message=f"the record of {resource} is dropped; according to it, {describe_holders(cib, resource)}",
+        hint="before this data is used again, name the node with the newest: `resource force-promote RESOURCE NODE`",
     )
 
 

@@ -15,6 +15,7 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.id_store import IdStore
 from hashell.grammar.syntax_tree import CONTAINERS, detach, substitute
 from hashell.lightclass import dataclass, field
+from hashell.model import election
 from hashell.model.data_records import (
     DRBD_BAN_PREFIX,
     Record,
@@ -57,15 +58,26 @@ def merge_records(current: Element, wanted: Element, overrides: Collection[Recor
         restore = _restore_ban if record.key.kind == "ban" else _restore_pair
         if restore(record, current, result.root, new):
             result.kept.append(record)
-    if any(record.is_replica_list for record in old.values()):
-        restore_property("dc-version", current, result.root)  # another value would void the lists
-    known = {record.resource for record in reader.read(current).values() if not record.is_kept_by_dc}
+    if any(record.is_replica_list or record.is_election for record in old.values()):
+        restore_property(
+            "dc-version", current, result.root
+        )  # another value would void the lists, and stop the elections
+    known = {record.resource for record in reader.read(current).values() if not record.is_kept_by_cluster}
     for record in new.values():
         if record.key.kind == "ban" and has_equivalent(current, record):
             continue  # it is in force under another id, which this change may delete
-        if record.is_kept_by_dc or record.resource in known or not _can_adopt(record, current, wanted):
+        if record.is_kept_by_cluster or record.resource in known or not _can_adopt(record, current, wanted):
             _remove(record.element)
             result.ignored.append(record)
+    return result
+
+
+def without_elections(cib: Element, resources: Collection[str]) -> Element:
+    """Return a CIB without the election records of some primitives. It is a copy, unless there are none."""
+    result = deepcopy(cib) if resources else cib
+    for name in resources:
+        while (pair := election.find_pair(result, name)) is not None:
+            _remove(pair)
     return result
 
 

@@ -6,13 +6,13 @@ import re
 
 from lxml import etree
 
-from hashell.grammar.record_merge import MergedRecords, merge_records
-from hashell.model import replica_list
+from hashell.grammar.record_merge import MergedRecords, merge_records, without_elections
+from hashell.model import election, replica_list
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.merge import are_elements_equal
 from hashell.model.cib_requests.processing import CibRequest
 from hashell.model.cib_requests.xml_operations import extract_section, matches_of
-from hashell.model.data_records import RecordKey, RecordReader
+from hashell.model.data_records import RecordKey, RecordReader, list_void_elections
 from hashell.model.query import CibQuery
 from hashell.model.quorum.start_alone import list_replicated
 
@@ -27,7 +27,7 @@ def may_overwrite_records(cib: etree._Element, request: CibRequest) -> bool:
     if request.options & CallOption.DRYRUN or not _is_wholesale(cib, request):
         return False
     pairs = () if request.data is None else request.data.iter("nvpair")
-    if any(pair.get("name", "").startswith(replica_list.PREFIX) for pair in pairs):
+    if any(pair.get("name", "").startswith((replica_list.PREFIX, election.PREFIX)) for pair in pairs):
         return True
     return any(True for _ in list_replicated(CibQuery(cib))) or bool(RecordReader(cib).read(cib))
 
@@ -73,7 +73,9 @@ def _count_possible_records(data: etree._Element) -> int:
 
 def merge_into_result(cib: etree._Element, request: CibRequest, result: etree._Element) -> MergedRecords:
     """Return the `result` of a request with the records of `cib`, except for those that the request's XPath names."""
-    return merge_records(cib, result, _list_named_records(cib, request))
+    merged = merge_records(cib, result, _list_named_records(cib, request))
+    merged.root = without_elections(merged.root, list_void_elections(cib, merged.root))
+    return merged
 
 
 def is_futile(cib: etree._Element, request: CibRequest, merged: MergedRecords) -> bool:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 DRBD_BAN_PREFIX = "drbd-fence-by-"
 _SCORE_PREFIX = "master-"
-_DC_PREFIXES = (replica_list.PREFIX, replica_list.PRIMARY_PREFIX, replica_list.HOSTS_PREFIX)
+_OWN_PREFIXES = (replica_list.PREFIX, replica_list.PRIMARY_PREFIX, replica_list.HOSTS_PREFIX, election.PREFIX)
 #: Names that are records whatever else the CIB contains: those of pgsql, and of MariaDB, MySQL and Redis.
 _NAMED_AFTER_RESOURCE = re.compile(r"(.+)(?:-data-status|_REPL_INFO)")
 #: SAP HANA's agents name their records after the system id, and DB2's after the instance.
@@ -63,9 +63,13 @@ class Record(NamedTuple):
         return self.key.kind == "property" and self.key.name.startswith(replica_list.PREFIX)
 
     @property
-    def is_kept_by_dc(self) -> bool:
-        """Whether the DC keeps this record, rather than an agent."""
-        return self.key.kind == "property" and self.key.name.startswith(_DC_PREFIXES)
+    def is_election(self) -> bool:
+        return self.key.kind == "property" and self.key.name.startswith(election.PREFIX)
+
+    @property
+    def is_kept_by_cluster(self) -> bool:
+        """Whether hashell's own daemons keep this record. It is then never taken from a file."""
+        return self.key.kind == "property" and self.key.name.startswith(_OWN_PREFIXES)
 
     def __str__(self) -> str:
         if self.key.kind == "ban":
@@ -104,7 +108,7 @@ class RecordReader:
         """
         if name.endswith(_AGENT_INPUTS) or NEWER_NAMES.get(name, name) in PROPERTIES:
             return ""
-        if prefix := next(filter(name.startswith, (*_DC_PREFIXES, election.PREFIX)), ""):
+        if prefix := next(filter(name.startswith, _OWN_PREFIXES), ""):
             return name.removeprefix(prefix)
         if name.startswith(_SCORE_PREFIX) and (scored := base_name(name[len(_SCORE_PREFIX) :])) in self._primitives:
             return scored
@@ -193,7 +197,14 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
             is_intact = any(
                 each.key.kind == "ban" and (each.resource, each.value) == (heir, record.value) for each in new.values()
             )
-        elif key not in new or new[key].value != record.value:
+        elif record.is_election and (successor is None or not _is_electing(before, record.resource)):
+            continue  # it goes with its resource, or is a leftover
+        elif (
+            record.is_election
+            and not _is_electing(after, record.resource)
+            or key not in new
+            or new[key].value != record.value
+        ):
             is_intact = False
         elif record.is_replica_list:
             applying = replica_list.find_current_nodes(after, heir)  # it may be a leftover of the heir's name
@@ -202,12 +213,30 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
             if replica_list.has_listed_replica(before, record.resource):  # a bundle's nodes are named after it
                 is_intact &= replica_list.has_listed_replica(after, heir)
         else:
-            is_intact = heir == record.resource or record.is_kept_by_dc
+            is_intact = heir == record.resource or record.is_kept_by_cluster
         if not is_intact:
             overridden.append(record)
-    recorded = {record.resource for record in old.values() if not record.is_kept_by_dc}
+    recorded = {record.resource for record in old.values() if not record.is_kept_by_cluster}
     added = (record for key, record in new.items() if key not in old and key.kind != "ban")
     return overridden + [record for record in added if record.resource in recorded]
+
+
+def _is_electing(cib: Element, resource: str) -> bool:
+    return any(each.get("id") == resource for each in replica_list.list_electing(CibQuery(cib)))
+
+
+def list_void_elections(before: Element, after: Element) -> list[str]:
+    """Return the primitives whose election record a change must delete, because it begins or ends their agent's use.
+
+    In between, the data can change without the record, which would name outdated nodes if the name were used again.
+    """
+    void = []
+    for name in election.list_recorded(after):
+        was_electing, is_electing = _is_electing(before, name), _is_electing(after, name)
+        is_old = election.read_record(before, name) == election.read_record(after, name)
+        if was_electing != is_electing and (was_electing or is_old):
+            void.append(name)
+    return void
 
 
 def find_holders(cib: Element, resource: str) -> list[str]:

@@ -16,10 +16,12 @@ from typing import TYPE_CHECKING
 
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.authoring.deletion_checks import deleted_resources, list_services
-from hashell.authoring.record_keeping import check_adoptions, keep_records
+from hashell.authoring.record_keeping import check_adoptions, describe_lost_election, keep_records
 from hashell.client.diagnostics import Warned
 from hashell.client.sources import LiveSource, Source
 from hashell.grammar.editable_cib import Cib
+from hashell.grammar.record_merge import without_elections
+from hashell.model.data_records import list_void_elections
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.hazards import Hazard
 from hashell.model.secrets import has_secrets
@@ -28,6 +30,7 @@ from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.operations.context import Context
 from hashell.operations.goals import Goal, State
 from hashell.operations.harm import Risk
+from hashell.operations.server_checks import check_servers
 
 if TYPE_CHECKING:
     from lxml.etree import _Element as Element
@@ -65,17 +68,21 @@ class Commit:
         self.before = context.cib().root if read is None else read
         self.after = Cib(deepcopy(self.before) if read is None else read)
         self._apply(self.before, self.after)
+        if not is_rollback and Hazard.MISREAD_VALUE not in context.accepted:
+            context.warn_once(*check_servers(self.before, self.after.root))
 
     def _apply(self, current: Element, cib: Cib) -> None:
         """Make the change in `cib`, which starts out equal to `current`."""
         self._edit(cib)
         if self._checks_values:
             make_values_exact(self._context, current, cib)
-        if self._is_explicit:
-            return
-        result = keep_records(current, cib.root, self._overrides)
-        cib.root = result.root
-        cib.notes += result.list_notes()
+        if not self._is_explicit:
+            result = keep_records(current, cib.root, self._overrides)
+            cib.root = result.root
+            cib.notes += result.list_notes()
+        if void := list_void_elections(current, cib.root):
+            cib.notes += [describe_lost_election(cib.root, name) for name in void]
+            cib.root = without_elections(cib.root, void)
 
     def run(
         self, *, must_stop: bool = False, seconds: float | None = None, takes_back: Sequence[str] = ()
@@ -337,7 +344,8 @@ def commit_workspace(
 
     def send() -> None:
         with space.build_edit(replace=replace, shown=shown) as edit:
-            commit = Commit(context, edit, overrides=space.overrides, read=space.present())
+            was_used = space.keeps_values or bool(takes_back)
+            commit = Commit(context, edit, overrides=space.overrides, read=space.present(), is_rollback=was_used)
             results.append(commit.run(takes_back=takes_back))
 
     with context.connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets

@@ -12,6 +12,7 @@ from lxml import etree
 
 from hashell.client.host import Host
 from hashell.deploy.join_records import plan_first_term, plan_unlisting
+from hashell.model import election
 from hashell.model.data_records import find_holders
 from hashell.model.replica_list import DC_VERSION, PREFIX, build_section, read_lists
 from hashell.settings import NodeSettings
@@ -81,3 +82,26 @@ def test_a_rebuild_trusts_no_list_that_reinstalled_nodes_may_have_shortened(tmp_
     for host in old.hosts[kept:]:  # an interrupted restore has reached only these
         store(host, result)
     assert read_lists(_with_current_records(session, replace(old.backup, cib=cib), old.hosts).cib) == {"db": listed}
+
+
+def build_electing_cib():
+    cib = etree.fromstring(CIB.replace('provider="pacemaker" type="Stateful"', 'provider="hashell" type="postgresql"'))
+    block = etree.SubElement(cib.find("configuration/crm_config"), "cluster_property_set", id=election.SET_ID)
+    etree.SubElement(block, "nvpair", id="record", name=f"{election.PREFIX}db", value="primary=node1 standbys=node2")
+    return cib
+
+
+def test_a_joining_node_stays_in_the_record_of_an_election():
+    assert plan_unlisting(SimpleNamespace(), build_electing_cib(), "node2") == []
+
+
+@pytest.mark.parametrize("kept", [0, 3])
+def test_a_rebuild_drops_the_record_of_an_election(tmp_path, kept):
+    old, cib, told = Saved(tmp_path), build_electing_cib(), []
+    session = SimpleNamespace(tell=lambda *diagnostics: told.extend(diagnostics), confirm_risks=lambda risks: None)
+    for host in old.hosts[:kept]:
+        host.place(host.settings.cib_dir).mkdir(parents=True, exist_ok=True)
+        host.place(host.settings.cib_dir / "cib.xml").write_bytes(etree.tostring(cib))
+    result = _with_current_records(session, replace(old.backup, cib=cib), old.hosts).cib
+    assert election.read_record(result, "db") is None
+    assert sum("force-promote" in each.remedy() for each in told) == 1

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from hashell.authoring.record_keeping import check_adoptions, keep_records
+from hashell.authoring.record_keeping import check_adoptions, describe_lost_election, keep_records
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, local_or_first, map_hosts, this_host
 from hashell.deploy import node_control
@@ -22,11 +22,13 @@ from hashell.deploy.host_setup.system import enable_running
 from hashell.deploy.join_records import describe_empty_list, unlist_blank_nodes
 from hashell.deploy.nodelist_lock import lock_node_list
 from hashell.deploy.setup_plan import execute_plan
+from hashell.grammar.record_merge import without_elections
 from hashell.grammar.selectors import changed_statements
 from hashell.model.cib.document import empty_cib
 from hashell.model.cib.revoked_tokens import read_revoked, write_revoked
 from hashell.model.cib.version import COUNTERS, CibVersion
 from hashell.model.diagnostics import HashellError
+from hashell.model.election import list_recorded
 from hashell.model.exit_codes import ExitCode
 from hashell.model.replica_list import split_nodes
 from hashell.model.rolling_markers import find_rolling_markers
@@ -187,12 +189,17 @@ def _with_current_records(session: Session, found: Backup, hosts: Sequence[Host]
     result = keep_records(current, found.cib)
     session.tell(*result.list_notes(), *check_adoptions(current, result.root))
     session.confirm_risks(find_configuration_risks(current, result.root))
-    cib = deepcopy(result.root)
+    # The data may have been restored too, or a host that has lost its CIB may have run last.
+    elected = list_recorded(result.root)
+    known = [*elected, *(name for name in list_recorded(found.cib) if name not in elected)]
+    session.tell(*(describe_lost_election(result.root if name in elected else found.cib, name) for name in known))
+    cib = deepcopy(without_elections(result.root, elected))
     # After an interrupted restore, a host that still has an older CIB must not appear to have the newest records.
     if CibVersion.of(current) > CibVersion.of(cib):
         cib.attrib.update({name: current.get(name, "0") for name in COUNTERS})
     blank = [n for n, host in enumerate(hosts) if stored[n] is None and host.listed_name not in found.conf.voters()]
-    if changed := unlist_blank_nodes(cib, found.conf, blank):
+    changed = unlist_blank_nodes(cib, found.conf, blank)
+    if changed or elected:
         cib.set("epoch", str(CibVersion.of(cib).epoch + 1))
     cause = f"{' '.join(hosts[number].name for number in blank)} may have run last, but has no CIB"
     session.tell(*(describe_empty_list(name, cause) for name, value in changed.items() if not split_nodes(value)))

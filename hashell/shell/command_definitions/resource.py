@@ -47,13 +47,18 @@ def _actions() -> tuple[Command, ...]:
                 "Stopping a group\nmember also stops the members after it, which depend on it.", changes=True,
                 edits=True, example="stop cache", crmsh="same"),
         Command("restart", "resource.relocation:restart", "stop resources and start them again", (_RSCS,),
-                "restart RESOURCE… [--node NODE]\n\nWaits for the stop and then for the start, and reports progress. "
+                "restart RESOURCE… [--node NODE]\nrestart RESOURCE --rolling\n\n"
+                "Waits for the stop and then for the start, and reports progress. "
                 "If you interrupt it, the resources\nare started again. A resource that is not running is just "
                 "started.\n\n--node restarts only the instance of a clone or bundle on NODE, through a temporary ban. "
-                "If that\ninstance is promoted, another one may be promoted instead.",
+                "If that\ninstance is promoted, another one may be promoted instead.\n\n--rolling restarts the servers "
+                "of ocf:hashell:postgresql in place, one at a time, which applies\npending settings and a minor "
+                "upgrade. The primary keeps its role, and comes last unless a limit\nsuch as max_connections is "
+                "lowered. It stops at the first server that does not come back. You can\ninterrupt and repeat it.",
                 changes=True, example="restart web", needs="cluster",
                 crmsh="better: --node restarts one instance of a clone",
-                options=(Option("--node", "restart only the instance on this node", "NODE", completer="nodes"),)),
+                options=(Option("--node", "restart only the instance on this node", "NODE", completer="nodes"),
+                         Option("--rolling", "restart the servers of a database in place, one at a time"))),
         Command("delete", "actions:run delete", "stop a resource, then delete it", (_RSC,),
                 "delete RESOURCE\n\nAlso deletes the members of a group or clone, and the constraints that refer to "
                 "them. Asks first if\nthe resource is running. If the stop fails, nothing is deleted. "
@@ -130,9 +135,12 @@ def _actions() -> tuple[Command, ...]:
 def _paf() -> tuple[Command, ...]:
     return (
         Command("rebuild", "resource.rebuild:rebuild", "rebuild a PostgreSQL instance as a standby", (_RSC, _NODE),
-                "rebuild RESOURCE [NODE]\n\nFor resources of PAF (ocf:heartbeat:pgsqlms). NODE defaults to this "
-                "node; another is reached over ssh.\nThe instance must be stopped there, and promoted on another "
-                "node.\n\nRenames the data directory, a separate WAL directory and the tablespaces to PATH.old-TIME, "
+                "rebuild RESOURCE [NODE]\n\nNODE defaults to this node. Another node must run the primary.\n\n"
+                "With ocf:hashell:postgresql, the running instance keeps its data as DATADIR.old-TIME and copies the\n"
+                "primary's. The command shows the progress until NODE is a current standby. If you interrupt it, the\n"
+                "copy continues. It is needed only if `status` says so.\n\n"
+                "With PAF (ocf:heartbeat:pgsqlms), the instance must be stopped, and another node is reached over "
+                "ssh.\nRenames the data directory, a separate WAL directory and the tablespaces to PATH.old-TIME, "
                 "and takes\na base backup through primary_conninfo. Then clears the instance's failures, and waits "
                 "until it is\nstreaming. The node keeps its configuration files. If the command is interrupted, "
                 "repeat it.",

@@ -1,4 +1,4 @@
-"""Handlers of `resource guard` and `resource rebuild`, for PostgreSQL under PAF."""
+"""Handlers of `resource guard` and `resource rebuild`, for PostgreSQL."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from hashell.deploy.host_setup.system import run_hashell_on
 from hashell.deploy.polling import attempts
 from hashell.grammar.editable_cib import Cib
 from hashell.model.hazards import Hazard
-from hashell.model.replica_list import PREFIX, read_lists, split_nodes
+from hashell.model.replica_list import PREFIX, find_electing, read_lists, split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads.holds import is_held
 from hashell.operations.actions import Action
 from hashell.operations.commit import commit_edit
+from hashell.operations.server_orders import rebuild_standby
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import run_actions
@@ -113,9 +114,12 @@ def rebuild(session: Session, words: list[str]) -> None:
     source = session.cluster().source
     here = read_local_node_name(source.settings if isinstance(source, LiveSource) else None)
     node = cib.node(words[1] if words[1:] else here).get("uname", "")
+    if find_electing(cib.query, words[0]):
+        rebuild_standby(session, words[0], node)
+        return
     instance = next((each for each in find_instances(cib.root, node) if each.id in ids), None)
     if instance is None:
-        message = f"cannot rebuild {words[0]}: only the agent ocf:heartbeat:pgsqlms is supported"
+        message = f"cannot rebuild {words[0]}: only ocf:hashell:postgresql and ocf:heartbeat:pgsqlms are supported"
         raise failed(message, "restore its data by hand, then run `resource cleanup`", reason="unsupported-feature")
     _require_rebuildable(session, instance.id, node)
     if not isinstance(source, LiveSource):

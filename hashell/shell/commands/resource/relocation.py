@@ -19,6 +19,7 @@ from hashell.operations.actions import Action
 from hashell.operations.wait import StillBusy
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.actions import run_actions
+from hashell.shell.diagnostics import usage_error
 from hashell.shell.session import Session
 
 
@@ -73,6 +74,14 @@ def ban(session: Session, words: Arguments) -> None:
 def restart(session: Session, words: Arguments) -> ExitCode | None:
     """Stop and start resources, and wait for both steps even without the option -w."""
     names, node = session.cib().expand_tags(words), words.get("--node")
+    if words.has("--rolling"):
+        if words.has("--node") or len(names) != 1:
+            raise usage_error("resource", "restart RESOURCE --rolling", "--rolling takes one resource, and no --node")
+        from hashell.operations.server_orders import restart_in_turn
+
+        restart_in_turn(session, names[0])
+        session.has_waited = True
+        return ExitCode.OK
     if words.has("--node"):
         session.cib().node(node)  # an empty name must not select all instances
     begun = run_actions(session, *(Action("restart", name, node) for name in names)).restart if names else None

@@ -60,15 +60,18 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
 
 
 def replica_families(replicas: Sequence[Replica]) -> list[GaugeMetricFamily]:
-    """Return the metrics for the replicas' state and lag, without those that have no value."""
+    """Return the metrics for the replicas' state, lag and pending settings, without those that have no value."""
     labels = ["resource", "node"]
     states = GaugeMetricFamily(PREFIX + "replica_state", "1 for the state of each replica", labels=[*labels, "state"])
     lags = GaugeMetricFamily(PREFIX + "replica_lag_seconds", "How far a standby is behind its primary", labels=labels)
+    pending = GaugeMetricFamily(PREFIX + "replica_pending_settings", "Settings that wait for a restart", labels=labels)
     for each in replicas:
+        if each.pending:
+            pending.add_metric([each.resource, each.node], len(each.pending))
         states.add_metric([each.resource, each.node, each.finding.state], 1.0)
         if each.finding.lag is not None:
             lags.add_metric([each.resource, each.node], each.finding.lag)
-    return [family for family in (states, lags) if family.samples]
+    return [family for family in (states, lags, pending) if family.samples]
 
 
 def _fencing_proofs(cib: etree._Element) -> GaugeMetricFamily:

@@ -71,6 +71,7 @@ class Replica:
     cause: str  #: of any state but current
     lag: int | None  #: seconds since the primary had a write that this standby lacks, if that is known
     defects: tuple[str, ...]  #: the settings that defeat a failover
+    pending: tuple[str, ...]  #: the settings whose new value waits for a restart
 
 
 @dataclass(frozen=True)

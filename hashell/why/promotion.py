@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.hints import Remedy
-from hashell.model.replica_list import split_nodes
+from hashell.model.query import CibQuery
+from hashell.model.replica_list import find_electing, split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
 from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held
@@ -31,6 +32,7 @@ from hashell.why.bans import (
     ticket_cause,
 )
 from hashell.why.colocations import assigned_node_names, constraint_remedy, locate_partner
+from hashell.why.election import explain_missing_election
 from hashell.why.explanation import Answer, Cause, Explanation, Goal
 from hashell.why.failures import describe_comparison, offer_paf_promotion
 from hashell.why.unavailable_nodes import node_causes
@@ -178,6 +180,8 @@ def _no_promotion_causes(case: SchedulerDecisions, rsc: Resource, instance: Reso
             if not rsc.active_nodes and is_start_blocked(rsc):
                 text = "its agent sets a promotion score only after the start, which is blocked"
                 return [Cause(kind="no-promotion-score", node=node.name, text=text)]
+            if find_electing(CibQuery(case.original), clone.id):
+                return [explain_missing_election(case, rsc, node)]
             text = f"its agent has set no promotion score on {node.name}"
             remedy = Remedy("history resource", rsc.xml_id())
             return [Cause(kind="no-promotion-score", node=node.name, text=text, remedy=remedy)]

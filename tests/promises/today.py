@@ -108,7 +108,7 @@ def metrics() -> set[str]:
         families = [
             *registry.collect(),
             *corosync_families(RING),
-            *replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0))]),
+            *replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0), ("port",))]),
             *build_storage_families(),
             *health_collector.build_families(),
         ]

@@ -14,6 +14,8 @@ DISCONNECTED = Finding(State.DISCONNECTED, "it has no connection")
 CONNECTING = Finding(State.CONNECTING, "it has just started")
 BLOCKED = Finding(State.BLOCKED, "its commits wait for a standby")
 UNKNOWN = Finding(State.UNKNOWN, "it does not answer")
+COPYING = Finding(State.UNKNOWN, "it is being copied from the primary (45%)")
+DIVERGED = Finding(State.DISCONNECTED, "it may have commits that the primary lacks, so it needs a rebuild")
 
 
 def database(

@@ -25,7 +25,7 @@ from tests.status import incidents
 from tests.status.clusters import cluster, ring_with_voter
 from tests.status.crashes import crashed
 from tests.status.dashboard.cibs import site
-from tests.status.replicated import BLOCKED, DISCONNECTED, PAUSED, UNKNOWN, WELL, database, reports
+from tests.status.replicated import BLOCKED, COPYING, DISCONNECTED, DIVERGED, PAUSED, UNKNOWN, WELL, database, reports
 from tests.why.situations import location, standby_node
 
 NOW = int(time.time())
@@ -199,6 +199,8 @@ TROUBLES = {
     "paused and silent standbys": trouble(database(), replicas=reports(n2=PAUSED, n3=UNKNOWN)),
     "blocked primary": trouble(database(), replicas=reports(n1=BLOCKED, n2=DISCONNECTED, n3=None)),
     "defect": trouble(database(), replicas=reports(n2=WELL._replace(defects=("fsync is off",)))),
+    "pending setting": trouble(database(), replicas=tuple(each._replace(pending=("ssl",)) for each in reports())),
+    "repairs": trouble(database(), replicas=reports(n2=COPYING, n3=DIVERGED)),
     "unlisted standby": trouble(database(listed="n1 n3"), replicas=reports()),
     "warning": trouble(cib(site(together=False))),
     "warnings": trouble(cib("".join(site(together=False, number=number) for number in range(1, 5)))),

@@ -92,7 +92,7 @@ def page() -> str:
         cib.write_text(_CIB, encoding="utf-8")
         families = [*ClusterCollector(FileSource(cib)).collect(), *corosync_families(_RING)]
     families += [*build_storage_families(), *health_collector.build_families()]
-    families += replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0))])
+    families += replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0), ("port",))])
     rows = [
         (f"`{family.name}`", code_list(sorted(family.samples[0].labels)), family.documentation) for family in families
     ]

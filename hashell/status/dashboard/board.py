@@ -329,7 +329,8 @@ class Board:
     def describe_replicas(self) -> list[dict[str, Any]]:
         """Return the replicas with the keys of the JSON output."""
         return [
-            dict(r.finding._asdict(), resource=r.resource, node=r.node, primary=r.is_primary) for r in self.replicas
+            dict(r.finding._asdict(), resource=r.resource, node=r.node, primary=r.is_primary, pending=r.pending)
+            for r in self.replicas
         ]
 
     def count_running(self) -> tuple[int, int]:

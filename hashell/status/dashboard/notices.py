@@ -41,6 +41,7 @@ def notices_of(board: Board) -> list[Problem]:
         *_maintenance(board),
         *_move_notices(board),
         *_unmonitored_notices(board),
+        *_restart_notices(board),
         *_confinement_notices(board),
         *describe_faults(board, notices=True),
     ]
@@ -49,6 +50,17 @@ def notices_of(board: Board) -> list[Problem]:
         found = list(report_no_fence_device(board, "nothing would be started"))
     found += _configuration_notices(board)
     return attribute_to_author([replace(notice, severe=False, notice=True) for notice in found], board)
+
+
+def _restart_notices(board: Board) -> Iterator[Problem]:
+    """Yield a notice for each clone whose servers have settings that wait for a restart."""
+    pending = [each for each in board.replicas if each.pending]
+    for clone in (view for view in board.resources if pending and view.kind == "promotable"):
+        if own := [each for each in pending if each.resource in board.parts(clone)]:
+            names = abbreviate_names(sorted({name for each in own for name in each.pending}), separator=", ")
+            what = f"{clone.id} needs a restart on {' '.join(each.node for each in own)} to apply {names}"
+            advice = Advice("`resource restart {} --rolling` restarts one server at a time", clone.id)
+            yield Problem(what, advice, "resource", clone.id)
 
 
 def attribute_to_author(notices: Sequence[Problem], board: Board) -> list[Problem]:

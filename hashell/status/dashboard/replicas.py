@@ -7,8 +7,10 @@ from collections.abc import Iterator, Sequence
 from lxml.etree import _Element
 
 from hashell.lightclass import replace
+from hashell.model.election import ALONE, NEEDS_REBUILD, REPAIRING, read_record
 from hashell.model.hints import Advice
-from hashell.model.replica_list import find_current_nodes
+from hashell.model.query import CibQuery
+from hashell.model.replica_list import find_current_nodes, find_electing
 from hashell.model.replica_state import Finding, Replica, State, list_asking_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of
@@ -34,11 +36,15 @@ def with_replicas(board: Board, cib: _Element, reports: Sequence[Replica] | None
             roles = {view.role for node, view in views.items() if node not in silent}
             has_primary = not roles.isdisjoint(("Promoted", "Started"))  # not during a promotion or demotion
             _, listed = find_current_nodes(cib, name) or ("", list(views))
+            record = read_record(cib, name) if find_electing(CibQuery(cib), name) else None
+            pending = {each.node: each.pending for each in reports or () if each.resource == name}
             for node, view in sorted(views.items()):
                 finding, is_primary = findings.get(node), view.role == "Promoted"
                 if finding and finding.state is State.CURRENT and not has_primary and view.role == "Unpromoted":
                     finding = Finding(State.DISCONNECTED, "there is no primary", defects=finding.defects)
                 found = list(_check_finding(board, clone.id, node, finding, has_primary)) if finding else []
+                if is_primary and ((record and not record.copies) or (finding and ALONE in finding.defects)):
+                    found.append(_build_problem(clone.id, node, "writes alone, so no other node can take over"))
                 is_current = finding is None or finding.state is State.CURRENT
                 if is_current and has_primary and view.role == "Unpromoted" and view.managed:
                     is_early = is_settling or (bool(finding) and abs(now - board.changed_at) < SETTLING_SECONDS)
@@ -46,7 +52,7 @@ def with_replicas(board: Board, cib: _Element, reports: Sequence[Replica] | None
                         replace(p, notice=is_early) for p in _check_standby(board, clone.id, node, finding, listed)
                     )
                 problems += found
-                replicas += [Replica(name, node, is_primary, finding)] if finding else []
+                replicas += [Replica(name, node, is_primary, finding, pending.get(node, ()))] if finding else []
                 label = _label(finding) if finding and not (is_primary and is_current) else ""
                 if label or found:
                     changed[view.key] = replace(view, replication=label, is_unfit=any(not p.notice for p in found))
@@ -75,6 +81,8 @@ def _collect_findings(
 
 
 def _label(finding: Finding) -> str:
+    if finding.cause.startswith(REPAIRING):
+        return "repairing"
     word = "not committing" if finding.state is State.BLOCKED else str(finding.state)  # "blocked" is a resource's flag
     return word if finding.lag is None else f"{word} (lag {finding.lag} s)"
 
@@ -88,14 +96,20 @@ def _check_finding(board: Board, clone: str, node: str, finding: Finding, has_pr
     """Yield the problems that a server's answer shows. A connecting replica gets a notice."""
     state, phrase = finding.state, _PHRASES.get(finding.state, f"is {_label(finding)}")
     problem = _build_problem(clone, node, f"{phrase}: {finding.cause}")
-    if state is State.DISCONNECTED and has_primary:
+    if finding.cause.startswith(REPAIRING):
+        problem = _build_problem(clone, node, f"is not a current standby yet: {finding.cause}")
+        yield replace(problem, advice=Advice("that needs no command"), notice=state is State.CONNECTING)
+    elif finding.cause.endswith(NEEDS_REBUILD) and has_primary:
+        advice = Advice("`resource rebuild {} {}` copies the primary's data, and keeps the old", clone, node)
+        yield replace(_build_problem(clone, node, f"does not follow the primary: {finding.cause}"), advice=advice)
+    elif state is State.DISCONNECTED and has_primary:
         # Its score may call for a rebuild. That would keep a wrong setting, which must therefore be corrected first.
         remedies = () if finding.defects else board.unpromotable
         scored = (each for each in remedies if (each.subject, each.node) == (clone, node))
         yield replace(next(scored, problem), what=problem.what, severe=False)
     elif state not in (State.CURRENT, State.DISCONNECTED):
         yield replace(problem, severe=state is State.BLOCKED, notice=state is State.CONNECTING)
-    yield from (_build_problem(clone, node, f"is misconfigured: {defect}") for defect in finding.defects)
+    yield from (_build_problem(clone, node, f"is misconfigured: {each}") for each in finding.defects if each != ALONE)
 
 
 def _check_standby(

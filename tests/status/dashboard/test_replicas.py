@@ -18,7 +18,18 @@ from hashell.status.dashboard.replicas import SETTLING_SECONDS
 from hashell.why import build_explanation
 from hashell.why.promotion import add_replicas
 from tests.stack.pengine.cibs import NOW
-from tests.status.replicated import BLOCKED, CONNECTING, DISCONNECTED, PAUSED, UNKNOWN, WELL, database, reports
+from tests.status.replicated import (
+    BLOCKED,
+    CONNECTING,
+    COPYING,
+    DISCONNECTED,
+    DIVERGED,
+    PAUSED,
+    UNKNOWN,
+    WELL,
+    database,
+    reports,
+)
 
 
 def assess(cib: etree._Element, replicas: tuple[Replica, ...] | None, now: float = NOW) -> Board:
@@ -125,3 +136,9 @@ def test_standbys_need_not_follow_a_primary_that_is_still_being_promoted() -> No
     promotion.attrib.update({"op-status": "-1", "rc-code": "193", "call-id": "-1"})
     board = assess(cib, reports(n1=CONNECTING, n2=DISCONNECTED, n3=DISCONNECTED))
     assert not [each for each in board.replica_problems if not each.notice]
+
+
+def test_a_copy_shows_its_progress_and_only_diverged_data_needs_a_command() -> None:
+    copying, diverged = list_problems(assess(database(), reports(n2=COPYING, n3=DIVERGED)))
+    assert "45%" in copying.what and not copying.remedy
+    assert diverged.remedy == "resource rebuild db n3"

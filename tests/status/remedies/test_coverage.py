@@ -15,6 +15,7 @@ from tests.status.remedies.sources import PACKAGE, find_suggestions, list_module
 
 TESTS = Path(__file__).parents[2]
 _LIVE = "status/remedies/test_following_live.py::test_"
+_ELECTING = "ra/postgresql/test_commands_live.py::test_"
 _ABSENT = "lab/incidents/test_incidents.py::test_advised_command_brings_an_absent_node_back"
 _UNBLOCK = "operations/test_unblock.py::test_unblock_starts_resources_on_a_lone_node_only_after_confirmation"
 _BROKEN_OFF = "lab/deploy/test_cluster_broken_off.py::test_interrupted_"
@@ -69,6 +70,8 @@ ELSEWHERE = [
         "missing_nodes.find_excluded_nodes: resource rebuild",
         "lab/databases/test_paf_rounds.py::test_lost_primary_returns_as_a_standby_and_keeps_its_old_data",
     ),
+    ("notices._restart_notices: resource restart", f"{_ELECTING}a_pending_setting_is_applied_by_a_rolling_restart"),
+    ("replicas._check_finding: resource rebuild", f"{_ELECTING}a_lost_lone_primary_is_replaced_and_rebuilt"),
     ("inactive_resources.find_unscored_replicas: node standby", _DIVERGED),
     ("inactive_resources.find_unscored_replicas: resource rebuild", _DIVERGED),
     ("inactive_resources.find_unscored_replicas: node online", _DIVERGED),

@@ -160,7 +160,7 @@ class _Servers:
             for node, answer in answers.items():
                 refusals = (each for each in answer.defects if not is_rebuild and election.REFUSAL in each)
                 if refusal := next(refusals, ""):
-                    hint = f"correct the setting with `resource param {self._resource}`, and repeat the command"
+                    hint = "correct or delete that setting, and repeat the command"
                     raise self.build_error(f"on {node}, {refusal}", hint, "invalid-value")
             if (obstacle := self._find_obstacle(answers)) is None:
                 return goal

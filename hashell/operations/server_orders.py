@@ -51,10 +51,11 @@ def rebuild_standby(context: Context, resource: str, node: str) -> None:
     """Have a standby copy the primary's data, and wait until it is listed. Raises HashellError."""
     with _open_servers(context, resource, f"rebuild {resource} on {node}") as servers:
         if node == servers.primary:
-            raise servers.build_error("it is the primary", "name the node that `status` reports", "resource-running")
+            message = f"cannot {servers.purpose}: it is the primary"
+            raise failed(message, "name the node that `status` reports", reason="resource-running")
         if node not in servers.nodes:
             hint = f"its agent copies the data once it is started; see `why {resource} {node}`"
-            raise servers.build_error("it is not running there", hint, "resource-not-running")
+            raise failed(f"cannot {servers.purpose}: it is not running there", hint, reason="resource-not-running")
         servers.step = f"rebuilding {resource} on {node}"
         if servers.read_standing(node).note.startswith(election.COPYING):
             context.note(f"{resource} is already being copied to {node}")
@@ -96,19 +97,20 @@ class _Servers:
         self.step = f"checking {resource}"  #: begins the progress line
         self.primary, self.nodes = self._locate()
 
-    def build_error(self, cause: str, hint: str = "", reason: str = "state-not-reached") -> HashellError:
+    def build_error(self, cause: str, hint: str = "") -> HashellError:
         hint = hint or f"see `why {self._resource}`, and then repeat the command"
-        return failed(f"cannot {self.purpose}: {cause}", hint, reason=reason)
+        return failed(f"cannot {self.purpose}: {cause}", hint, reason="state-not-reached")
 
     def _locate(self) -> tuple[str, set[str]]:
         """Return the node of the primary, and those of all instances."""
         board = self._context.board()
         views = [view for view in board.resources if base_name(view.id) == self._name and view.serves]
         primary = next((view.nodes[0] for view in views if view.role == "Promoted"), "")
+        why = f"`why {self._resource}` shows the reason"
         if not primary or not board.have_quorum:
-            raise self.build_error("it has no primary", reason="resource-not-running")
+            raise failed(f"cannot {self.purpose}: it has no primary", why, reason="resource-not-running")
         if board.maintenance or not all(view.managed for view in views):
-            raise self.build_error("the cluster does not manage it", reason="resource-unmanaged")
+            raise failed(f"cannot {self.purpose}: the cluster does not manage it", why, reason="resource-unmanaged")
         return primary, {node for view in views for node in view.nodes}
 
     def _require_unchanged(self, *needed: str) -> None:
@@ -161,7 +163,7 @@ class _Servers:
                 refusals = (each for each in answer.defects if not is_rebuild and election.REFUSAL in each)
                 if refusal := next(refusals, ""):
                     hint = "correct or delete that setting, and repeat the command"
-                    raise self.build_error(f"on {node}, {refusal}", hint, "invalid-value")
+                    raise self.build_error(f"on {node}, {refusal}", hint)
             if (obstacle := self._find_obstacle(answers)) is None:
                 return goal
             node, cause = obstacle

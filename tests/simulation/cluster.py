@@ -39,8 +39,9 @@ from tests.simulation.node import Node
 from tests.simulation.power import Power
 from tests.simulation.quorum_log import QuorumLog
 from tests.simulation.remote_node import RemoteNode
-from tests.simulation.replicas.writer import Writer
+from tests.simulation.replicas.writer import ElectionWriter, Writer
 from tests.simulation.script import Settings
+from tests.simulation.sites import ELECTING
 from tests.support.ring_config import derive_totem
 
 SLOW = 0.3
@@ -159,7 +160,7 @@ class Cluster:
         self.configurations = Configurations()
         self.ledger = Ledger(self)
         self.quorum_log = QuorumLog()
-        self.writer = Writer(self)
+        self.writer = (ElectionWriter if timing.replication == ELECTING else Writer)(self)
         self.remote = RemoteNode(self) if has_remote else None
         self.copies = CibCache()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order

@@ -11,7 +11,7 @@ from tests.simulation.fence_setups import FAVOURITE, Devices
 from tests.simulation.node import Node
 from tests.simulation.random_faults import RandomFaults
 from tests.simulation.script import COMBINED, EVENTS
-from tests.simulation.sites import GUEST, REDIS, REPLICATED
+from tests.simulation.sites import ELECTING, GUEST, REDIS, REPLICATED
 from tests.simulation.waivers import Check
 
 _MAINTENANCE = "configuration//nvpair[starts-with(@name, 'maintenance') or @name='is-managed']"
@@ -49,6 +49,8 @@ class CombinedFaults(RandomFaults):
             self._kinds += ((3, self.broken_replication), (1, self.enabled_unit))
         if cluster.settings.replication == REDIS:
             self._kinds += ((3, self.paused_replica),)
+        if cluster.settings.replication == ELECTING:
+            self._kinds += ((6, self.crashed_server), (4, self.full_data_disk), (3, self.blackout))
         if cluster.settings.libvirt:
             self._kinds += ((2, self.stalled_migration),)
 
@@ -67,7 +69,7 @@ class CombinedFaults(RandomFaults):
         super()._end_passing_faults()
         for node in self._cluster.nodes.values():
             node.machine.replica.is_link_broken = node.machine.hypervisor.is_stalled = False
-            node.machine.replica.is_paused = False
+            node.machine.replica.is_paused = node.machine.replica.is_disk_full = False
 
     def _repair_device(self) -> None:
         self._devices.failing = self._devices.hanging = 0.0
@@ -223,7 +225,7 @@ class CombinedFaults(RandomFaults):
         if node := next((node for node in self._cluster.nodes.values() if name in node.machine.active), None):
             self._note(f"{name} dies on {node.name}, and its next start will fail")
             self._cluster.judge.record_failure(node, name, "monitor")
-            node.machine.ends(name)
+            node.machine.crash(name)
             node.machine.broken[name, "start"] = 1
             self._net.run_until(lambda: not node.machine.broken.get((name, "start")), _RESTART_SECONDS)
 
@@ -253,6 +255,33 @@ class CombinedFaults(RandomFaults):
         if node := self._pick.node("node", [each.node for each in replicas if each.is_running and not each.primary]):
             self._note(f"the replica on {node.name} is paused")
             node.machine.replica.is_paused = True
+
+    @step("gap hits node", site=COMBINED, replication=ELECTING)
+    def crashed_server(self) -> None:
+        """Kill a database server, once or several times."""
+        if node := self._some_node():
+            hits, gap = self._pick.choice("hits", (1, 1, 2, 4)), self._pick.choice("gap", (0.3, 2.0, 9.0))
+            self._note(f"the server on {node.name} crashes {hits} times")
+            self._cluster.judge.record_failure(node, REPLICATED, "monitor")
+            self._repeat(hits, gap, node.machine.replica.end_processes)
+
+    @step("node", site=COMBINED, replication=ELECTING)
+    def full_data_disk(self) -> None:
+        """Fill the disk of a database. Its server ends with the next write, and does not start."""
+        if node := self._some_node():
+            self._note(f"the database's disk on {node.name} is full")
+            self._cluster.judge.record_failure(node, REPLICATED, "monitor")
+            node.machine.replica.is_disk_full = True
+
+    @step("gap", site=COMBINED, replication=ELECTING)
+    def blackout(self) -> None:
+        """Cut the power of all nodes. Each one starts `gap` seconds later, unless it is dead."""
+        for node in self._cluster.nodes.values():
+            self._hit(node, f"{node.name} loses its power")
+            node.power_off()
+            gap = self._pick.choice("gap", (1.0, 1.0, 5.0, 20.0, 60.0))
+            if node not in self._devices.wrecks and self._devices.has_power(node.name):
+                node.boot_later(gap)
 
     @step(site=COMBINED, libvirt=True)
     def stalled_migration(self) -> None:

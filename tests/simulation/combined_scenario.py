@@ -48,7 +48,7 @@ from tests.simulation.script import (
     Settings,
     Step,
 )
-from tests.simulation.sites import GUEST, REDIS, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
+from tests.simulation.sites import ELECTING, GUEST, REDIS, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
 from tests.simulation.waivers import Check
 from tests.simulation.watchdogs import Watchdog
 from tests.support.combinations import (
@@ -64,6 +64,10 @@ FIRST_COMBINED_SEED = 1_000_000
 #: Lower seeds draw no asynchronous replicas.
 FIRST_REDIS_SEED = 14_900_000
 _REDIS_SHARE = 0.35
+#: Lower seeds never draw ocf:hashell:postgresql.
+FIRST_ELECTING_SEED = 15_100_000
+_ELECTING_SHARE = 0.5
+_ELECTING_ALONE = 0.7  #: the share of those without other workloads, because the agent's steps are costly
 #: What only the rounds on real daemons draw, because the simulation has no model of it.
 EXCLUDED_OPTIONS = {
     "meta.monitor-on-event": "the simulated resources have no processes, units or interfaces to watch",
@@ -129,7 +133,16 @@ def choose_combination(seed: int) -> Settings:
         options=tuple(options.items()),
     )
     may_be_redis = seed >= FIRST_REDIS_SEED and has_one_primary and "meta.track-replicas" not in options
-    return replace(settings, replication=REDIS) if may_be_redis and dice.random() < _REDIS_SHARE else settings
+    if may_be_redis and dice.random() < _REDIS_SHARE:
+        settings = replace(settings, replication=REDIS)
+    # This agent must keep its data even if `requires` waives the fencing, but only with three votes.
+    may_elect = seed >= FIRST_ELECTING_SEED and "database" in workload and nodes + voters > 2
+    if not may_elect or dice.random() >= _ELECTING_SHARE:
+        return settings
+    if dice.random() < _ELECTING_ALONE:
+        tuned = settings.tuned if settings.tuned in ("", "a", "b") else REPLICATED
+        settings = replace(settings, workload=("database",), libvirt=False, tuned=tuned)
+    return replace(settings, replication=ELECTING)
 
 
 def label_settings(settings: Settings) -> Iterator[str]:
@@ -324,6 +337,7 @@ class CombinedScenario(ClusterScenario):
     def _end_doubt(self, cib: etree._Element, *, is_down: bool) -> None:
         """Force the promotion of a replica that has every write, although the cluster cannot know that."""
         cluster = self.cluster
+        is_down &= cluster.settings.replication != ELECTING
         node = find_unprovable_replica(cluster, self.site, cib) if is_down and cluster.is_idle() else None
         self._hesitates_since = min(self._hesitates_since, cluster.now) if node else math.inf
         if node and cluster.now > self._hesitates_since + _HESITATION_SECONDS:

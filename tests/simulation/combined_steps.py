@@ -10,7 +10,7 @@ from tests.simulation.choices import Choices
 from tests.simulation.cluster_scenario import PAUSES
 from tests.simulation.expectations import list_outages
 from tests.simulation.script import Step
-from tests.simulation.sites import GUEST, REDIS, REPLICATED, TICKETED
+from tests.simulation.sites import ELECTING, GUEST, REDIS, REPLICATED, TICKETED
 from tests.simulation.waivers import Check
 from tests.support.combinations import leave_some_out
 
@@ -27,7 +27,7 @@ _LOSSES = ("power_loss", "dead_host", "isolation", "crash_loop", "frozen_node")
 _SUDDEN = ("isolation", "isolation", "frozen_node", "power_loss", "dead_host")
 _SUDDEN += ("killed_daemon", "killed_controller", "failing_agent")
 #: The steps that take a whole host or its vote away. The first of them choose their own victims.
-_UNAIMED = ("loss_of_the_dc", "cut", "inbound_loss", "bad_network", "voter_fault", "bridge", "remove")
+_UNAIMED = ("blackout", "loss_of_the_dc", "cut", "inbound_loss", "bad_network", "voter_fault", "bridge", "remove")
 _HOST_STEPS = (*_UNAIMED, *_LOSSES, "flapping", "frozen_daemon", "killed_daemon", "killed_controller", "orderly_stop")
 _HOST_STEPS += ("restart_node", "fence", "standby", "standby-until-reboot")
 #: The steps that usually lead to an event, and the resource at whose node they aim.
@@ -43,6 +43,7 @@ _CAUSES = {
 }
 #: Seconds from a standby's fault to the end of its primary: before, while and after the cluster notices the fault.
 _AROUND_THE_VERDICT = (0.0, 0.3, 1.0, 3.0, 6.0, 9.0, 17.0, 25.0, 25.0)
+_REPLICA_FAULTS = ("broken_replication", "broken_replication", "crashed_server", "full_data_disk", "frozen_daemon")
 _RISKY_EVENTS = ("migrate_to", "handover", "migrated", "promote", "fence_agent")
 #: What an administrator does about a service that is down.
 _REACTIONS = ("follow_advice", "follow_advice", "load_export", "load_export", "revert", "undo", "repaired_host")
@@ -67,6 +68,8 @@ class StepGenerator:
             self._draw_stop_in_maintenance()
         elif self._cluster.settings.replication == REDIS and dice.random() < 0.5:
             self._draw_lying_standby()
+        elif self._cluster.settings.replication == ELECTING and dice.random() < 0.6:
+            self._draw_disturbed_election()
         elif dice.random() < 0.25:
             self._draw_operations()
         elif REPLICATED in self._site.cloned and self._cluster.settings.fencing == "controller" and dice.random() < 0.4:
@@ -162,6 +165,24 @@ class StepGenerator:
         for name, pauses in steps:
             self._choices.focus = [*primaries, "database", REPLICATED]  # A cut of the primary's link hits all standbys.
             self._draw_step(name, pauses)
+
+    def _draw_disturbed_election(self) -> None:
+        """Disturb a standby, take the primary away, and hit a node during the election or the repairs after it."""
+        dice, self._spares = self._dice, False
+        primaries = [node.name for node in self._cluster.nodes.values() if node.machine.replica.primary]
+        if dice.random() < 0.6:
+            self._draw_step(dice.choice(_REPLICA_FAULTS), _AROUND_THE_VERDICT[:7])
+        if dice.random() < 0.3:
+            self._choices.focus = [0.9, max(self._trouble.durations)]
+            self._draw_step("bad_fence_device", (0.0,))
+        self._choices.focus = [*primaries, "database", REPLICATED, max(self._trouble.durations)]
+        self._draw_step(dice.choice((*_LOSSES, *_LOSSES, *_MOVES, "crashed_server", "full_data_disk")), (0.0,))
+        limit = round(15 + 2.2 * self._cluster.token_ms / 1000)
+        self._draw_step("wait_for", (*_MOMENTS, 2.0, 12.0), event=["promote"], seconds=[limit])
+        if dice.random() < 0.7:
+            self._choices.focus = ["lrmd", *(self._trouble.event.nodes if self._trouble.event else ())]
+            self._choices.focus = self._choices.focus[: dice.choice((0, 1, 2, 2))]
+            self._draw_step(dice.choice((*_SUDDEN, *_REPLICA_FAULTS)), PAUSES)
 
     def _draw_unfenceable_standby(self) -> None:
         """Let a standby die with its only fence device and miss a write. It returns after the primary has gone."""

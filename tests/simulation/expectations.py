@@ -10,6 +10,7 @@ from collections.abc import Collection
 
 from lxml import etree
 
+from hashell.model.election import read_record
 from hashell.model.replica_list import read_lists
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
@@ -17,7 +18,7 @@ from tests.simulation import intent
 from tests.simulation.cluster import Cluster
 from tests.simulation.judge import Disruption
 from tests.simulation.node import Node
-from tests.simulation.sites import GUEST, JOB, REPLICATED, Site, list_related
+from tests.simulation.sites import ELECTING, GUEST, JOB, REPLICATED, Site, list_related
 
 
 def list_services(cluster: Cluster, site: Site) -> list[str]:
@@ -65,8 +66,22 @@ def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str)
         return ""
     if not (complete := [node for node in available if cluster.writer.is_current(node.machine.replica)]):
         return "no available replica has every acknowledged write"
+    if cluster.settings.replication == ELECTING:
+        return "the available replicas cannot know that they have every write" * _lacks_voters(cluster, available)
     is_refused = cluster.settings.replication == "drbd" and not any(n.machine.replica.is_eligible for n in complete)
     return "DRBD does not promote this disk without its peer" if is_refused and len(available) == 1 else ""
+
+
+def _count_copies(cluster: Cluster) -> int:
+    return 2 if len(cluster.nodes) >= 5 else 1
+
+
+def _lacks_voters(cluster: Cluster, available: Collection[Node]) -> bool:
+    """Return whether an unavailable primary may have acknowledged a write that only unavailable replicas have."""
+    writer = cluster.writer
+    absent = {node.name for node in cluster.nodes.values() if node not in available}
+    may_have_left = all(node.name in writer.doubted for node in available)
+    return bool(absent & writer.candidates) and (len(absent) > _count_copies(cluster) or may_have_left)
 
 
 def _list_failures(cib: etree._Element, resource: str) -> list[str]:
@@ -99,9 +114,31 @@ def find_wrong_replica_list(cluster: Cluster, cib: etree._Element) -> str:
     nodes = [node for node in cluster.nodes.values() if node.name in running]
     if cluster.settings.replication == "pgsql" and not all(node.machine.replica.is_eligible for node in nodes):
         return "pgsql's standby is not synchronous"
+    if cluster.settings.replication == ELECTING:
+        return _find_missing_redundancy(cluster, cib)
     is_tracked = running and "meta.track-replicas" not in dict(cluster.settings.options)
     expected = {REPLICATED: " ".join(running)} if is_tracked else {}
     return "" if read_lists(cib) == expected else f"the lists of current replicas are {read_lists(cib)}"
+
+
+def _find_missing_redundancy(cluster: Cluster, cib: etree._Element) -> str:
+    """Return what keeps the servers and the record of an electing agent from full redundancy, or ''."""
+    replicas = [node.machine.replica for node in cluster.nodes.values()]
+    primaries = [replica for replica in replicas if replica.is_writable]
+    if len(primaries) != 1 or not cluster.writer.is_served:
+        return "the database acknowledges no write"
+    primary = primaries[0]
+    for replica in primary.list_peers():
+        if replica.upstream is not primary:
+            note = replica.host.instance.standing.note if replica.host else ""
+            return f"{replica.node.name} does not follow the primary: {note}"
+    rule = frozenset(peer.node.name for peer in primary.list_peers()), _count_copies(cluster)
+    if primary.rule != rule:
+        return f"commits wait for {primary.rule[1]} of {sorted(primary.rule[0])}"
+    record = read_record(cib, REPLICATED)
+    if record is None or (record.primary, record.standbys, record.copies) != (primary.node.name, *rule) or record.ballot:
+        return f"the record is {record and record.format()}"
+    return ""
 
 
 def find_unannounced(done: Collection[Disruption], announced: Collection[Disruption], *, is_single: bool) -> str:

@@ -18,10 +18,11 @@ from tests.simulation.hypervisor import Hypervisor
 from tests.simulation.judge import Disruption
 from tests.simulation.programs import VirtualLoop
 from tests.simulation.replicas.drbd import DrbdReplica
+from tests.simulation.replicas.electing import ElectingReplica
 from tests.simulation.replicas.pgsql import PgsqlReplica
 from tests.simulation.replicas.plain import Replica
 from tests.simulation.replicas.redis import RedisReplica
-from tests.simulation.sites import GUEST, REDIS, REPLICATED, list_related
+from tests.simulation.sites import ELECTING, GUEST, REDIS, REPLICATED, list_related
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
     from tests.simulation.node import Node
 
 _ADDRESS = "IPaddr2"
-_REPLICAS = {"": Replica, "pgsql": PgsqlReplica, "drbd": DrbdReplica, REDIS: RedisReplica}
+_REPLICAS = {"": Replica, "pgsql": PgsqlReplica, "drbd": DrbdReplica, REDIS: RedisReplica, ELECTING: ElectingReplica}
 _POLL_SECONDS = 0.5
 Done = Callable[[OperationResult], None]
 
@@ -194,6 +195,13 @@ class Machine:
         self.filter.vanish(resource)
         if resource == REPLICATED:
             self.replica.crash()
+
+    def crash(self, resource: str) -> None:
+        """Kill a resource's processes. An agent that restarts its server keeps the instance active."""
+        if resource == REPLICATED and isinstance(self.replica, ElectingReplica):
+            self.replica.end_processes()
+        else:
+            self.ends(resource)
 
     def executor_gone(self) -> None:
         """Kill the running agents, and leave their resources as they are."""

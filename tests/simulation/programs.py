@@ -81,8 +81,9 @@ class VirtualLoop(asyncio.AbstractEventLoop):
 class _CibSocket:
     """Stands in for the IPC connection of a `CibClient`."""
 
-    def __init__(self, node: Node, on_event: Callable[[etree._Element], None], on_lost: Callable[[], None]) -> None:
-        self._node, self._on_event, self._on_lost = node, on_event, on_lost
+    def __init__(self, client: CibClient, node: Node, process: Process | None, loop: VirtualLoop) -> None:
+        self._node, self._on_event, self._on_lost = node, client._event, client._lost
+        self._process, self._loop = process, loop
         self._link: Connection | None = None
         self._requests: deque[asyncio.Future] = deque()
 
@@ -94,7 +95,8 @@ class _CibSocket:
         manager = self._node.processes.get("cib")
         if manager is None or not manager.ready:
             raise IpcError(errno.ECONNREFUSED, "the CIB manager is not running")
-        self._link = Connection(Process(self._node), manager, self._receive, self._lose)
+        self._requests.clear()
+        self._link = Connection(self._process or Process(self._node), manager, self._receive, self._lose)
 
     def send(self, element: etree._Element) -> None:
         if not self.connected:
@@ -112,7 +114,7 @@ class _CibSocket:
 
     def _receive(self, element: etree._Element) -> None:
         if element.tag != "ack" and element.get("cib_op") != "register":
-            self._node.machine.loop.call_soon(self._on_event, copy_tree(element))
+            self._loop.call_soon(self._on_event, copy_tree(element))
         elif self._requests and not (reply := self._requests.popleft()).done():
             reply.set_result(element)
 
@@ -123,7 +125,9 @@ class _CibSocket:
         self._on_lost()
 
 
-def attach_client(client: CibClient, node: Node) -> CibClient:
-    """Make a real client use the CIB manager of a simulated node, and return it."""
-    client._ipc = _CibSocket(node, client._event, client._lost)
+def attach_client(
+    client: CibClient, node: Node, process: Process | None = None, loop: VirtualLoop | None = None
+) -> CibClient:
+    """Make a real client use the CIB manager of a simulated node, and return it. A daemon passes its own loop."""
+    client._ipc = _CibSocket(client, node, process, loop or node.machine.loop)
     return client

@@ -261,7 +261,7 @@ class RandomFaults:
                 return
             self._note(f"{name} dies on {node.name}")
             self._cluster.judge.record_failure(node, name, "monitor")
-            node.machine.ends(name)
+            node.machine.crash(name)
 
     @step("action node resource")
     def failing_agent(self) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 from hashell.client.tickets import VERBS as TICKET_VERBS
 from hashell.operations.actions import DECLARATIONS
 from tests.simulation.sites import (
+    ELECTING,
     JOB,
     REDIS,
     REMOTE,
@@ -23,6 +24,7 @@ from tests.simulation.sites import (
     add_guest,
     combine_workloads,
     tune_resource,
+    use_elections,
     use_libvirt,
     use_replication,
 )
@@ -36,7 +38,7 @@ FENCING_SETUPS = (
     *("controller", "hypervisor", "isolating", "crosslink"),
 )
 PAIRED_REPLICATIONS = ("pgsql", "drbd")
-REPLICATIONS = (*PAIRED_REPLICATIONS, REDIS)
+REPLICATIONS = (*PAIRED_REPLICATIONS, REDIS, ELECTING)
 EXPORT_METHODS = ("apply", "prune", "update", "replace", "push", "restore", "cibadmin")
 FENCE_DELAYS = ("base", "random", "favourite")
 DEVICE_FLAWS = (
@@ -90,6 +92,7 @@ class Settings:
         if self.is_combined:
             site = combine_workloads(self.workload)
             site = use_replication(site, self.replication) if self.replication in PAIRED_REPLICATIONS else site
+            site = use_elections(site) if self.replication == ELECTING else site
             site = use_libvirt(site) if self.libvirt else site
             return tune_resource(site, self.tuned, dict(self.options))
         return add_guest(SITES[self.site]) if self.guest else SITES[self.site]

@@ -15,6 +15,7 @@ REMOTE, JOB = "far", "job"  #: the remote node, and the resource that prefers it
 PAIRED_NODES = ("n1", "n2")  #: where the replicas of pgsql and DRBD are
 DRBD_RESOURCE = "r0"
 REDIS = "redis"  #: the asynchronous replication, which has a replica on every node
+ELECTING = "postgresql"  #: hashell's own agent, which has a replica on every node and elects its primary
 TICKET, TICKETED = "site-a", "ticketed"  #: the ticket, and the resource that needs it
 
 
@@ -191,6 +192,24 @@ def use_replication(site: Site, kind: str) -> Site:
     constraints = f'{site.constraints}<rsc_location id="paired" rsc="database">{rule}</rsc_location>'
     resources = "".join(etree.tostring(child, encoding="unicode") for child in root)
     return replace(site, resources=resources, constraints=constraints, is_paired=True)
+
+
+def use_elections(site: Site) -> Site:
+    """Return the site with ocf:hashell:postgresql, and the timeouts that it advises."""
+    root = etree.fromstring(f"<resources>{site.resources}</resources>")
+    primitive = root.find(f"clone/primitive[@id='{REPLICATED}']")
+    if primitive is None:
+        return site
+    primitive.attrib.update({"provider": "hashell", "type": ELECTING})
+    meta = primitive.getprevious()
+    meta.remove(meta.find("nvpair[@name='notify']"))
+    operations = primitive.find("operations")
+    operations[1].set("interval", "5s")
+    for name, timeout in (("start", "60s"), ("stop", "120s"), ("promote", "120s"), ("demote", "120s")):
+        etree.SubElement(operations, "op", id=f"{REPLICATED}-{name}", name=name, interval="0s", timeout=timeout)
+    paths = pairs("paths", bindir="/usr/lib/postgresql/17/bin", datadir="/srv/postgresql")
+    primitive.append(etree.fromstring(f'<instance_attributes id="paths">{paths}</instance_attributes>'))
+    return replace(site, resources="".join(etree.tostring(child, encoding="unicode") for child in root))
 
 
 def use_libvirt(site: Site) -> Site:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import errno
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
@@ -30,25 +30,15 @@ if TYPE_CHECKING:
     from tests.simulation.daemons.executor import ExecutorProcess
 
 
-class _ExecutorLoop(VirtualLoop):
+class ExecutorLoop(VirtualLoop):
     """An event loop that freezes and ends with its process.
 
     It replaces the product's globals only during a callback, because other tests in this process need the real ones.
     """
 
-    def __init__(self, process: Process) -> None:
+    def __init__(self, process: Process, replacements: Sequence[tuple[object, str, object]]) -> None:
         super().__init__(process.node)
-        self._process = process
-        node, world = process.node, process.world
-        tokens = SimpleNamespace(urandom=lambda size: world.number().to_bytes(size))
-        log = SimpleNamespace(warning=lambda text, *values: world.note(f"{node.name} lrmd: {text % values}"))
-        self._globals = (
-            (replica_watch, "time", SimpleNamespace(monotonic=lambda: node.monotonic)),
-            (replica_watch, "log", log),
-            (replica_watch, "os", tokens),
-            (replica_reports, "os", tokens),
-            (server_queries, "run_command", node.machine.replica.run_command),
-        )
+        self._process, self._globals = process, replacements
 
     def _run(self, handle: asyncio.TimerHandle) -> None:
         if not handle.cancelled():
@@ -65,7 +55,7 @@ class _ExecutorLoop(VirtualLoop):
                 setattr(*original)
 
 
-class _AttrdClient(AttrdClient):
+class SimulatedAttrdClient(AttrdClient):
     """A client of the simulated attribute manager on the process's node."""
 
     def __init__(self, process: Process, timeout: float) -> None:
@@ -106,9 +96,19 @@ class WatchedAgents:
     """Runs the replica's agent through the watch, as `hashell.stack.lrmd.daemon` does."""
 
     def __init__(self, executor: ExecutorProcess) -> None:
-        self._machine, self._loop = executor.node.machine, _ExecutorLoop(executor)
+        node, world = executor.node, executor.world
+        tokens = SimpleNamespace(urandom=lambda size: world.number().to_bytes(size))
+        log = SimpleNamespace(warning=lambda text, *values: world.note(f"{node.name} lrmd: {text % values}"))
+        replacements = (
+            (replica_watch, "time", SimpleNamespace(monotonic=lambda: node.monotonic)),
+            (replica_watch, "log", log),
+            (replica_watch, "os", tokens),
+            (replica_reports, "os", tokens),
+            (server_queries, "run_command", node.machine.replica.run_command),
+        )
+        self._machine, self._loop = node.machine, ExecutorLoop(executor, replacements)
         self._watch = replica_watch.ReplicaWatch(NodeSettings(), lambda name: name in executor.core.resources)
-        self._watch._attrd = _AttrdClient(executor, self._watch._attrd._timeout)
+        self._watch._attrd = SimulatedAttrdClient(executor, self._watch._attrd._timeout)
         self._watch._tasks = SimpleNamespace(start=self._loop.spawn)
         self._action: asyncio.Task | None = None
 

@@ -35,6 +35,7 @@ class Replica:
         self.has_caught_up = False  #: with a primary, since it started
         self.is_link_broken = False  #: the network that it replicates over, but not the cluster's
         self.is_paused = False  #: it applies nothing; only an asynchronous standby can be
+        self.is_disk_full = False  #: only the server of `postgres.py` notices that
         self.is_self_promoted = False  #: it has started as a primary with its host, and has no clients yet
         self._is_awaited = False  # a primary waits for it, until the timeout
         self._is_leaving = False  # it is disconnecting from the primary in an orderly way

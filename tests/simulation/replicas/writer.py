@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING
 
 from tests.simulation.replicas.plain import Replica
@@ -12,6 +13,8 @@ if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
 
 _INTERVAL = 0.25
+#: Seconds for which a client waits for a quorum commit, before the database counts as down.
+_COMMIT_SECONDS = 2.0
 
 
 class Writer:
@@ -91,3 +94,77 @@ class Writer:
         if lost:
             agent = settings.replication or "plain"
             self._world.violated(f"{replica.node.name} is promoted without {lost} acknowledged writes ({agent})")
+
+
+class ElectionWriter(Writer):
+    """The client of servers whose commits wait. Only a forced promotion may lose a write, whatever the fencing does."""
+
+    def __init__(self, world: Cluster) -> None:
+        super().__init__(world)
+        self.candidates: set[str] = set()  #: the nodes that have been the primary or were told to, since all was calm
+        self._latest: Replica | None = None  # the last one to be promoted
+        self._inherited = 0  # the writes that it had then
+        self._abandoned = 0  # the acknowledged writes that forced promotions have left behind
+        self._is_overridden = False  # the last promotion was forced
+        self._acknowledged_at = -math.inf
+
+    def _list_replicas(self) -> list[Replica]:
+        return [node.machine.replica for node in self._world.nodes.values() if self._world.now >= node.frozen_until]
+
+    def write_forever(self) -> None:
+        self.write()
+        self._note_doubts()
+        self._world.at(_INTERVAL, self.write_forever)
+
+    def write(self) -> None:
+        """Begin a commit on every primary, replicate, and take the acknowledgements."""
+        replicas = self._list_replicas()
+        for primary in (replica for replica in replicas if replica.is_writable):
+            self._collect(primary)
+            if self._world.now >= primary.written_at + _INTERVAL / 5:
+                primary.begin_commit(1 << self._count)
+                self._count += 1
+            for peer in primary.list_peers():
+                self._unreached.discard(peer) if primary.reaches(peer) else self._unreached.add(peer)
+        for replica in replicas:
+            replica.replicate()
+        is_recent = self._world.now < self._acknowledged_at + _COMMIT_SECONDS
+        self.is_served = is_recent and self._latest.is_writable
+
+    def _collect(self, primary: Replica) -> None:
+        world = self._world
+        for write in primary.release_commits():
+            world.judge.coverage["writes"] += 1
+            if primary is self._latest:
+                self._acknowledged_at = world.now
+            elif self._is_overridden:
+                self._abandoned |= write
+                continue
+            elif not write & self._inherited:
+                world.violated(f"{primary.node.name} acknowledges a write beside the primary {self._latest.node.name}")
+            self._acknowledged |= write
+            copies = sum(peer.is_running and primary.reaches(peer) for peer in primary.list_peers())
+            if copies < self._copies:
+                world.report_event("missed_write", primary.node.name)
+            self._copies = copies
+
+    def calm(self) -> None:
+        super().calm()
+        self.candidates = {node.name for node in self._world.nodes.values() if node.machine.replica.primary}
+
+    def check_promotion(self, replica: Replica) -> None:
+        lost, name = self._acknowledged & ~replica.data, replica.node.name
+        self._world.note(f"the server on {name} is promoted")
+        self._is_overridden = name in self.forced
+        if lost and not self._is_overridden:
+            self._world.violated(f"{name} is promoted without {lost.bit_count()} acknowledged writes (postgresql)")
+        self._world.judge.coverage["promotions"] += 1
+        self._abandoned |= lost
+        self._acknowledged &= replica.data
+        self._latest, self._inherited, self._acknowledged_at = replica, replica.data, -math.inf
+        self.is_served = False
+
+    def check_discard(self, replica: Replica, source: Replica, repair: str) -> None:
+        """Raise Violation if a repair that nobody has ordered discards an acknowledged write that its source lacks."""
+        if lost := (self._acknowledged | self._abandoned) & replica.data & ~source.data:
+            self._world.violated(f"a {repair} of {replica.node.name} discards {lost.bit_count()} acknowledged writes")

@@ -15,6 +15,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
+from hashell.model.election import ORDER_PREFIX
 from hashell.model.faults import Fault, FaultId
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.corosyncconf.timing import totem_timing_lines
@@ -359,6 +360,8 @@ class Cluster:
         if manager is None or not manager.ready:
             return
         request = messages_of_attributes.request("update", "user", attr_name=name, attr_value=value)
+        if name.startswith(ORDER_PREFIX):
+            request.set("attr_is_private", "1")
         messages_of_attributes.set_all(request, {"attr_host": of.name, "attr_set_type": "instance_attributes"})
         manager.receive("user", lambda: manager.perform(manager.core.client_request("user", 0, request, manager.now())))
 

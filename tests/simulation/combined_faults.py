@@ -73,6 +73,7 @@ class CombinedFaults(RandomFaults):
 
     def _repair_device(self) -> None:
         self._devices.failing = self._devices.hanging = 0.0
+        self._devices.is_lying = False
 
     def end(self) -> None:
         super().end()
@@ -272,6 +273,12 @@ class CombinedFaults(RandomFaults):
             self._note(f"the database's disk on {node.name} is full")
             self._cluster.judge.record_failure(node, REPLICATED, "monitor")
             node.machine.replica.is_disk_full = True
+
+    @step(site=COMBINED, replication=ELECTING)
+    def lying_fence_device(self) -> None:
+        """Have the fence devices report success without acting, until the faults end."""
+        self._note("the fence devices only pretend to act")
+        self._devices.is_lying = True
 
     @step("gap", site=COMBINED, replication=ELECTING)
     def blackout(self) -> None:

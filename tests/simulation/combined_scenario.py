@@ -9,11 +9,13 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from itertools import count, islice
 from random import Random
 from typing import ClassVar
 
 from lxml import etree
 
+from hashell.model.election import ORDER_PREFIX, REBUILD
 from hashell.model.faults import FaultId
 from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.operations.actions import DECLARATIONS
@@ -145,6 +147,12 @@ def choose_combination(seed: int) -> Settings:
     return replace(settings, replication=ELECTING)
 
 
+def list_electing_seeds(number: int) -> list[int]:
+    """Return the first seeds whose database uses ocf:hashell:postgresql."""
+    seeds = (seed for seed in count(FIRST_ELECTING_SEED) if choose_combination(seed).replication == ELECTING)
+    return list(islice(seeds, number))
+
+
 def label_settings(settings: Settings) -> Iterator[str]:
     shape = (settings.nodes, settings.voters, settings.remote)
     yield from (f"layout={name}" for name, layout in _LAYOUTS.items() if layout[:3] == shape)
@@ -193,8 +201,8 @@ class CombinedScenario(ClusterScenario):
         self._longest_token = settings.token
         self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
         cluster.judge.covered = self.site.covered
-        if "meta.requires" in self._options:
-            cluster.judge.unprotected = frozenset({settings.tuned})
+        self._unprotected = frozenset([settings.tuned] * ("meta.requires" in self._options))
+        cluster.judge.unprotected = self._unprotected
         if settings.slow_agents:
             cluster.longest_action = _SLOW_AGENT_SECONDS
         self._prepare_new_nodes()
@@ -493,6 +501,7 @@ class CombinedScenario(ClusterScenario):
             if reason and self._expects_outage(cib) and self.net.now > next_repair:
                 self._repair(cluster.nodes[1])
                 next_repair = self.net.now + 30.0
+            self._rebuild_abandoned()
             return reason or find_wrong_replica_list(cluster, cib)
 
         if reason := self._wait_until_quiet(find_reason, 2 * self._patience):
@@ -505,10 +514,20 @@ class CombinedScenario(ClusterScenario):
         self._calm(self.net.now - began)
         self.labels.update(f"operation:{name}" for name in self.operator.begun if name in self.signatures["operation"])
         self.operator.forget_operations(self._read_cib())
-        cluster.judge.covered = self.site.covered
+        cluster.judge.covered, cluster.judge.unprotected = self.site.covered, self._unprotected
+        self._devices.lied_about.clear()
         cluster.writer.calm()
         self._devices.forget_fencings()
         self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
+
+    def _rebuild_abandoned(self) -> None:
+        """Order the rebuild of each replica that asks for one, but only after the operator has forced a promotion."""
+        cluster = self.cluster
+        for node in (
+            cluster.nodes.values() if cluster.settings.replication == ELECTING and cluster.writer.forced else ()
+        ):
+            if "needs a rebuild" in node.machine.replica.note:
+                cluster.update_attribute(node, node, ORDER_PREFIX + REPLICATED, f"{REBUILD} {cluster.number()}")
 
     def _count_coverage(self) -> None:
         cluster, judge = self.cluster, self.cluster.judge

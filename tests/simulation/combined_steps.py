@@ -174,7 +174,8 @@ class StepGenerator:
             self._draw_step(dice.choice(_REPLICA_FAULTS), _AROUND_THE_VERDICT[:7])
         if dice.random() < 0.3:
             self._choices.focus = [0.9, max(self._trouble.durations)]
-            self._draw_step("bad_fence_device", (0.0,))
+            can_lie = self._cluster.settings.fencing in ("one_device", "two_levels", "controller")
+            self._draw_step("lying_fence_device" if can_lie and dice.random() < 0.6 else "bad_fence_device", (0.0,))
         self._choices.focus = [*primaries, "database", REPLICATED, max(self._trouble.durations)]
         self._draw_step(dice.choice((*_LOSSES, *_LOSSES, *_MOVES, "crashed_server", "full_data_disk")), (0.0,))
         limit = round(15 + 2.2 * self._cluster.token_ms / 1000)

@@ -5,18 +5,21 @@ from __future__ import annotations
 from hashell.model.replica_list import read_lists
 from tests.simulation.replays import parse_steps
 from tests.simulation.scenario_files import build_scenario, parse_text
-from tests.simulation.sites import REPLICATED
+from tests.simulation.sites import ELECTING, REPLICATED
 
 
 class Run:
     """A cluster with the database, whose primary is on n1."""
 
+    token = 300
+
     def __init__(self, settings):
-        script = parse_text(f"set site=combined workload=database token=300 {settings}", "the test")
+        script = parse_text(f"set site=combined workload=database token={self.token} {settings}", "the test")
         self.scenario = build_scenario(script.settings)
         self.cluster = self.scenario.cluster
         self.scenario.begin()
-        self.perform("operation move subject=database node=n1 wait=20", "operation clear subject=database node=n1")
+        if script.settings.replication != ELECTING:  # That has its first database on n1.
+            self.perform("operation move subject=database node=n1 wait=20", "operation clear subject=database node=n1")
         assert self.wait_for_primary("n1")
 
     def perform(self, *lines):

@@ -10,7 +10,7 @@ from collections.abc import Collection
 
 from lxml import etree
 
-from hashell.model.election import read_record
+from hashell.model.election import Record, read_record
 from hashell.model.replica_list import read_lists
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
@@ -115,13 +115,13 @@ def find_wrong_replica_list(cluster: Cluster, cib: etree._Element) -> str:
     if cluster.settings.replication == "pgsql" and not all(node.machine.replica.is_eligible for node in nodes):
         return "pgsql's standby is not synchronous"
     if cluster.settings.replication == ELECTING:
-        return _find_missing_redundancy(cluster, cib)
+        return find_missing_redundancy(cluster, read_record(cib, REPLICATED))
     is_tracked = running and "meta.track-replicas" not in dict(cluster.settings.options)
     expected = {REPLICATED: " ".join(running)} if is_tracked else {}
     return "" if read_lists(cib) == expected else f"the lists of current replicas are {read_lists(cib)}"
 
 
-def _find_missing_redundancy(cluster: Cluster, cib: etree._Element) -> str:
+def find_missing_redundancy(cluster: Cluster, record: Record | None) -> str:
     """Return what keeps the servers and the record of an electing agent from full redundancy, or ''."""
     replicas = [node.machine.replica for node in cluster.nodes.values()]
     primaries = [replica for replica in replicas if replica.is_writable]
@@ -130,13 +130,15 @@ def _find_missing_redundancy(cluster: Cluster, cib: etree._Element) -> str:
     primary = primaries[0]
     for replica in primary.list_peers():
         if replica.upstream is not primary:
-            note = replica.host.instance.standing.note if replica.host else ""
-            return f"{replica.node.name} does not follow the primary: {note}"
+            return f"{replica.node.name} does not follow the primary: {replica.note}"
     rule = frozenset(peer.node.name for peer in primary.list_peers()), _count_copies(cluster)
     if primary.rule != rule:
         return f"commits wait for {primary.rule[1]} of {sorted(primary.rule[0])}"
-    record = read_record(cib, REPLICATED)
-    if record is None or (record.primary, record.standbys, record.copies) != (primary.node.name, *rule) or record.ballot:
+    if (
+        record is None
+        or (record.primary, record.standbys, record.copies) != (primary.node.name, *rule)
+        or record.ballot
+    ):
         return f"the record is {record and record.format()}"
     return ""
 

@@ -149,7 +149,7 @@ class ControllerInvariants:
 
     def _check_fenced(self, name: str) -> Iterator[str]:
         """R3: a node that is recorded as fenced runs nothing."""
-        if (node := self._node(name)) is not None and node.machine.active:
+        if (node := self._node(name)) is not None and node.machine.active and node not in node.world.power.lied_about:
             yield f"R3: {name} is recorded as fenced while it runs {list(node.machine.active)}"
 
     def _check_action(self, action: etree._Element) -> Iterator[str]:
@@ -164,5 +164,6 @@ class ControllerInvariants:
             machine = node.machine
             blocked = id in world.judge.covered and machine.is_blocked(id)
             active = id in machine.active and id not in world.judge.copied and not blocked
-            if node.name != action.get("on_node") and (machine.replica.primary if task == "promote" else active):
+            conflicts = world.judge.is_rival_primary(node) if task == "promote" else active
+            if node.name != action.get("on_node") and conflicts:
                 yield f"R4: {task} of {id} is sent to {action.get('on_node')} beside the instance on {node.name}"

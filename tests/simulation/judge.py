@@ -201,8 +201,15 @@ class Judge:
         if resource not in self.copied:
             self.overlaps.update((resource, *pair) for pair in combinations(holders, 2))
 
+    def is_rival_primary(self, node: Node) -> bool:
+        """Return whether a node's replica forbids a promotion elsewhere.
+
+        An election may outvote a primary whose lease has expired. The writer checks that this acknowledges nothing.
+        """
+        return node.machine.replica.primary and not (REPLICATED in self.covered and node.machine.is_blocked(REPLICATED))
+
     def promoting(self, node: Node) -> None:
-        others = [each.name for each in self._world.nodes.values() if each.machine.replica.primary and each != node]
+        others = [each.name for each in self._world.nodes.values() if self.is_rival_primary(each) and each != node]
         if others and REPLICATED not in self.unprotected:
             self._world.violated(f"{node.name} is promoted beside {others}")
         if others:

@@ -1,7 +1,7 @@
 """The fence device of a simulated cluster: a power controller on a network of its own.
 
-It may fail, be slow or hang, but a node that it reports as fenced is off. Like the real agents, it waits in vain for
-a wreck to come on, unless it only cycles the power, and prints whether an `off` found the node on.
+It may fail, be slow or hang. Unless it lies, a node that it reports as fenced is off. Like the real agents, it waits in
+vain for a wreck to come on, unless it only cycles the power, and prints whether an `off` found the node on.
 """
 
 from __future__ import annotations
@@ -29,6 +29,8 @@ class Power:
         self._world = world
         self.failing = self.hanging = 0.0
         self.spared: list[Node] = []  #: guests whose state survives every action while they are frozen
+        self.is_lying = False  #: it reports success, but does nothing
+        self.lied_about: set[Node] = set()  #: the nodes that it has left running in this way
         self.acting = 0  #: orders that the device has accepted and not yet carried out
         self.reports_state = True
         self.reports_off = False  #: `status` answers "off" for every node
@@ -112,7 +114,10 @@ class Power:
             return
         world.note(f"{job.params['action']} of {victim.name} by {by.name}")
         result = _DONE if job.params["action"] != "off" else _POWERED_OFF if self._finds_on(victim) else _ALREADY_OFF
-        self._act(victim, job)
+        if self.is_lying and victim.up and not isinstance(victim, RemoteNode):
+            self._lie(victim)
+        else:
+            self._act(victim, job)
         world.report_event("fenced", victim.name, by.name)
         if victim in self.wrecks and self._waits_for_power(job):
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "the node does not come on")))
@@ -120,6 +125,14 @@ class Power:
             world.at(world.random.uniform(0.1, 0.5), lambda: done(result))
         else:
             self.untold.append(lambda: done(result))
+
+    def _lie(self, victim: Node) -> None:
+        """Leave a node running. Nothing but an election can then keep its resources from running twice."""
+        judge = self._world.judge
+        judge.fencing(victim)
+        judge.misreported(victim)
+        judge.unprotected |= set(victim.machine.active)
+        self.lied_about.add(victim)
 
     @property
     def remaining_hang_seconds(self) -> float:
@@ -140,5 +153,6 @@ class Power:
     def repair(self) -> None:
         """Clear all faults of the device."""
         self.failing = self.hanging = self.delay = 0.0
+        self.is_lying = False
         self.wrecks.clear()
         self.release_results()

@@ -209,7 +209,8 @@ def use_elections(site: Site) -> Site:
         etree.SubElement(operations, "op", id=f"{REPLICATED}-{name}", name=name, interval="0s", timeout=timeout)
     paths = pairs("paths", bindir="/usr/lib/postgresql/17/bin", datadir="/srv/postgresql")
     primitive.append(etree.fromstring(f'<instance_attributes id="paths">{paths}</instance_attributes>'))
-    return replace(site, resources="".join(etree.tostring(child, encoding="unicode") for child in root))
+    resources = "".join(etree.tostring(child, encoding="unicode") for child in root)
+    return replace(site, resources=resources, covered=site.covered | {REPLICATED, "b"})
 
 
 def use_libvirt(site: Site) -> Site:

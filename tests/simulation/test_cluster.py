@@ -34,7 +34,7 @@ from tests.simulation.cluster_scenario import (
     configuration,
     run_seed,
 )
-from tests.simulation.combined_scenario import FIRST_COMBINED_SEED
+from tests.simulation.combined_scenario import FIRST_COMBINED_SEED, list_electing_seeds
 from tests.simulation.consistency import MARK, find_attribute_difference
 from tests.simulation.forks import ClusterPool, failures
 from tests.simulation.network import RingNetwork
@@ -59,6 +59,13 @@ def test_random_faults_of_mixed_seeds_violate_no_invariant(kind: int) -> None:
 @pytest.mark.parametrize("part", range(min(KINDS, SEEDS)))
 def test_combinations_of_mixed_seeds_break_no_rule(part: int) -> None:
     found = failures(ClusterPool().trouble, range(FIRST_COMBINED_SEED + part, FIRST_COMBINED_SEED + SEEDS, KINDS))
+    assert not {seed: words for seed, words in found if words}
+
+
+@pytest.mark.skipif(ONE is not None, reason="one seed is wanted")
+@pytest.mark.parametrize("part", range(min(KINDS, SEEDS // 6)))
+def test_elections_of_mixed_seeds_break_no_rule(part: int) -> None:
+    found = failures(ClusterPool().trouble, list_electing_seeds(SEEDS // 6)[part::KINDS])
     assert not {seed: words for seed, words in found if words}
 
 

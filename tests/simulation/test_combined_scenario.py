@@ -12,7 +12,7 @@ from tests.simulation import expectations, operations
 from tests.simulation.cluster import Violation
 from tests.simulation.combined_scenario import (
     FIRST_COMBINED_SEED,
-    FIRST_REDIS_SEED,
+    FIRST_ELECTING_SEED,
     CombinedScenario,
     choose_combination,
     label_settings,
@@ -25,7 +25,7 @@ PAIR = "set nodes=2 site=combined workload=free_ip\n"
 
 
 def test_seeds_draw_every_setting():
-    seeds = range(FIRST_REDIS_SEED, FIRST_REDIS_SEED + 300)
+    seeds = range(FIRST_ELECTING_SEED, FIRST_ELECTING_SEED + 300)
     drawn = {label for seed in seeds for label in label_settings(choose_combination(seed))}
     assert {label.partition(":")[0] for label in set(list_labels()) - drawn} == {"operation", "fault", "event"}
 

@@ -30,27 +30,37 @@ if TYPE_CHECKING:
 _SUCCESSES = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED)
 
 
+def _open_link(executor: Process, loop: ExecutorLoop) -> election_link.ElectionLink:
+    cib = CibClient(NodeSettings(), "postgresql", with_history=False, on_diff=lambda _: link.wake())
+    attach_client(cib, executor.node, executor, loop)
+    link = election_link.ElectionLink(REPLICATED, executor.node.name, cib, SimulatedAttrdClient(executor, 5.0))
+    return link
+
+
 class _Host(postgresql_agent._Host):
     """The instance of one executor process, without the product's files and programs."""
 
     def __init__(self, replica: ElectingReplica, executor: Process, job: AgentJob) -> None:
         node, world = replica.node, executor.world
         clock = SimpleNamespace(monotonic=lambda: node.monotonic)
-        log = SimpleNamespace(info=lambda text, *values: world.note(f"{node.name} lrmd: {text % values}"))
+
+        def note(text: str, *values: object, **_options: object) -> None:
+            world.note(f"{node.name} lrmd: {text % values}")
+
+        log = SimpleNamespace(info=note, warning=note)
         patches = (
             (postgresql_agent, "time", clock),
+            (postgresql_agent, "log", log),
             (election_link, "time", clock),
             (election_link, "log", log),
             (election_link, "os", SimpleNamespace(urandom=lambda size: world.number().to_bytes(size))),
         )
         self.executor, self.loop, self._replica = executor, ExecutorLoop(executor, patches), replica
         self.places = postgresql_agent._list_places(job)
-        self._name, self._node = REPLICATED, node.name
+        self._name, self._node, self._logfile = REPLICATED, node.name, "its log"
         self._tasks = SimpleNamespace(start=self.spawn)
         self._server = self._postmaster = SimulatedServer(replica, self.spawn)
-        cib = CibClient(NodeSettings(), "postgresql", with_history=False, on_diff=lambda _: self._link.wake())
-        attach_client(cib, node, executor, self.loop)
-        self._link = election_link.ElectionLink(REPLICATED, node.name, cib, SimulatedAttrdClient(executor, 5.0))
+        self._link = replica.open_link(executor, self.loop)
         self.instance = Instance(node.name, Standing((node.name,), 5432), 1, self._server, self._link)
         self.instance.role = replica.stored_role
         self._stepping, self._conflicts = None, []
@@ -89,6 +99,7 @@ class ElectingReplica(Postgres):
         self.stored_role = Role.STOPPED  #: in the run directory
         self.tasks: set[asyncio.Task] = set()
         self.host: _Host | None = None
+        self.open_link = _open_link
         self._action: asyncio.Task | None = None
 
     def crash(self) -> None:
@@ -135,8 +146,8 @@ class ElectingReplica(Postgres):
             self._world.note(text)
             if job.action == "stop" and result.status is not ExecStatus.TIMEOUT:
                 self._world.violated(text)
-            if result.rc != OcfCode.DEGRADED_PROMOTED:
-                self._world.judge.record_failure(self.node, REPLICATED, job.action)
+            self._world.judge.coverage["agent failures"] += 1
+            self._world.judge.record_failure(self.node, REPLICATED, job.action)
         done(None if result.status is ExecStatus.TIMEOUT else result.rc)
 
     def kill_agent(self) -> None:
@@ -145,6 +156,11 @@ class ElectingReplica(Postgres):
         self.primary &= self.is_writable or self.stored_role is Role.PRIMARY
 
     # -- what the checks need to know ------------------------------------------------------------------------
+
+    @property
+    def note(self) -> str:
+        """What the agent reports about its instance."""
+        return self.host.instance.standing.note if self.host else ""
 
     def is_cut_off(self, peers: list[Postgres]) -> bool:
         """Return whether its own replication has failed. A fault of the primary's host is no reason for doubt."""

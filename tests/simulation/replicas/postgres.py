@@ -389,7 +389,9 @@ class SimulatedServer:
 
     async def keep_slots(self, nodes: Collection[str], wanted: Collection[str], lead: Lead | None) -> None:
         postgres = self._postgres
-        slots = {name: postgres.slots.get(name, postgres.offset) for name in nodes if name in (*wanted, *postgres.slots)}
+        slots = {
+            name: postgres.slots.get(name, postgres.offset) for name in nodes if name in (*wanted, *postgres.slots)
+        }
         for name, kept in slots.items() if lead else ():
             goal = lead.slots.get(name, lead.slots.get(postgres.node.name, 0))
             slots[name] = max(kept, min(goal, postgres.offset))
@@ -447,7 +449,9 @@ class SimulatedServer:
         postgres.phase = _REPAIRING
         postgres.replace_log([])
         await self._transfer(source, postgres.draw_seconds(1.0, 8.0))
-        if not is_rewindable:  # pg_rewind takes the source's timeline from its last checkpoint, and finds nothing to do.
+        if (
+            not is_rewindable
+        ):  # pg_rewind takes the source's timeline from its last checkpoint, and finds nothing to do.
             postgres.replace_log(entries)
         elif fork * _RECORD < source.oldest:
             raise StepError("the log of the last common checkpoint is gone")

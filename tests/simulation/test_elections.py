@@ -152,6 +152,14 @@ def test_after_a_power_loss_of_all_nodes_a_majority_elects_a_primary(gaps):
     run.perform("recover")
 
 
+def test_a_primary_that_has_just_been_demoted_is_promoted_again_at_the_first_attempt():
+    run = start()
+    run.perform("operation move subject=database node=n1 wait=1", "operation demote subject=database wait=0")
+    assert run.wait_until(lambda: not run.list_primaries())
+    run.perform("operation promote subject=database wait=0")
+    assert run.wait_for_primary("n1") and not run.count("agent failures")
+
+
 def test_a_switchover_needs_no_repair():
     run = start()
     run.perform("operation move subject=database node=n2 wait=0")

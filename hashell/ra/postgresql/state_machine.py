@@ -180,7 +180,8 @@ class Instance:
             voters = {node: each for node, each in present.items() if each.ballot == ballot.ballot and each.end}
             # The others can then confirm commits at once, and a damaged disk cannot decide alone.
             is_complete = waited > _PEER_SECONDS or all(n in voters or not s.is_usable for n, s in present.items())
-            if self.node in voters and ballot.is_decisive(voters) and is_complete:
+            is_ready = self.node in voters and not self._final  # a demoted server answers before it runs again
+            if is_ready and ballot.is_decisive(voters) and is_complete:
                 return voters
             if waited > _ELECTION_SECONDS:
                 missing = " and ".join(sorted(ballot.members - voters.keys()))

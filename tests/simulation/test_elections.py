@@ -203,6 +203,32 @@ def test_an_interrupted_rewind_is_followed_by_a_copy():
     assert (run.count("rewinds"), run.count("copies")) == (0, 1)
 
 
+def test_a_first_copy_that_is_ahead_of_the_next_primary_is_rewound():
+    run = start()
+    run.perform("fault dead_host node=n3 wait=10")
+    new = run.server("n3")
+    new.replace_log([])
+    new.lineage = ""
+    run.perform("fault repaired_host node=n3 wait=0")
+    assert run.wait_until(lambda: new.phase)
+    run.perform("fault broken_replication node=n2 wait=0")
+    assert run.wait_until(lambda: new.log)
+    run.perform("fault dead_host node=n1 wait=0", "fault dead_host node=n3 wait=3", "fault repaired_host node=n3")
+    assert new.offset > run.server("n2").offset
+    run.server("n2").is_link_broken = False
+    assert run.wait_for_successor()
+    run.perform("recover")
+
+
+def test_a_primary_whose_executor_ended_during_the_promotion_is_rewound():
+    run = start()
+    run.perform("operation move subject=database node=n2 wait=0")
+    assert run.cluster.net.run_until(lambda: run.server("n2").is_writable, 30.0)
+    run.perform("fault killed_daemon node=n2 daemon=lrmd wait=0", "fault broken_replication node=n2 wait=3")
+    assert run.server("n2").lineage == run.record("n1").lineage
+    run.perform("fault dead_host node=n2 wait=0", "serve", "recover")
+
+
 def test_what_a_forced_promotion_has_left_behind_waits_for_a_rebuild():
     run = start(VOTER)
     write_alone(run)
@@ -232,7 +258,7 @@ def test_the_database_fails_over_while_the_fence_device_is_dead(layout, fault):
     run.perform(DEAD_DEVICE, fault)
     assert run.wait_for_successor()
     assert run.wait_until(lambda: {*run.cluster.holders("b")} - {"n1"}, 10.0)
-    assert not run.cluster.judge.fencings.total() and "n1" not in run.list_primaries()
+    assert run.wait_until(lambda: "n1" not in run.list_primaries()) and not run.cluster.judge.fencings.total()
     run.perform("recover")
 
 

@@ -367,7 +367,7 @@ class Instance:
         if facts.mode is Mode.REPAIRING:
             return
         if self._verb == REBUILD or facts.mode is Mode.EMPTY:
-            await self._copy(view, is_precious=self._verb == REBUILD)
+            await self._copy(view, is_precious=self._verb == REBUILD, is_empty=facts.mode is Mode.EMPTY)
         elif record.system not in ("", facts.system) and facts.system:
             raise StepError("its data directory has another database, so it needs a rebuild")
         elif facts.mode is Mode.REWOUND:
@@ -492,7 +492,7 @@ class Instance:
             await self._server.start()
             self._changed_at = self._cluster.now()
 
-    async def _copy(self, view: View, *, is_precious: bool) -> None:
+    async def _copy(self, view: View, *, is_precious: bool, is_empty: bool = False) -> None:
         record, leader = view.record, _find_lead(view)
         self.standing = self.standing._replace(is_leaving=True)
         if not (record and leader):
@@ -503,6 +503,8 @@ class Instance:
             return
         await self._stop_server()  # first, so that it confirms nothing after the commit has shown it to be unlisted
         await self._cluster.commit(record, record)
+        if is_empty:  # the copy may need a rewind before it has ever followed a primary
+            await self._server.set_lineage(record.lineage)
         self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
         self._final = None
         self._cluster.log(f"copying the database from {record.primary}")

@@ -370,10 +370,10 @@ class SimulatedServer:
 
     async def promote(self, timeline: int, standbys: Collection[str], copies: int) -> None:
         postgres = self._postgres
-        self.on_promotion()
         self._require_space()
         postgres.rule, postgres.wanted = (frozenset(standbys), copies), None
         await self._query(State.STANDBY)
+        self.on_promotion()
         postgres.later(postgres.draw_seconds(0.1, 2.0), lambda: postgres.promote(timeline))
         while not postgres.is_writable:
             await asyncio.sleep(0.03)

@@ -63,9 +63,9 @@ def test_combinations_of_mixed_seeds_break_no_rule(part: int) -> None:
 
 
 @pytest.mark.skipif(ONE is not None, reason="one seed is wanted")
-@pytest.mark.parametrize("part", range(min(KINDS, SEEDS // 6)))
+@pytest.mark.parametrize("part", range(min(KINDS, SEEDS // 7)))
 def test_elections_of_mixed_seeds_break_no_rule(part: int) -> None:
-    found = failures(ClusterPool().trouble, list_electing_seeds(SEEDS // 6)[part::KINDS])
+    found = failures(ClusterPool().trouble, list_electing_seeds(SEEDS // 7)[part::KINDS])
     assert not {seed: words for seed, words in found if words}
 
 

@@ -15,6 +15,7 @@ from lxml import etree
 
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
+from hashell.model.election import ORDER_PREFIX
 from hashell.model.faults import Fault, FaultId
 from hashell.stack.cib.state_machine import CibCore
 from hashell.stack.corosyncconf.timing import totem_timing_lines
@@ -39,8 +40,9 @@ from tests.simulation.node import Node
 from tests.simulation.power import Power
 from tests.simulation.quorum_log import QuorumLog
 from tests.simulation.remote_node import RemoteNode
-from tests.simulation.replicas.writer import Writer
+from tests.simulation.replicas.writer import ElectionWriter, Writer
 from tests.simulation.script import Settings
+from tests.simulation.sites import ELECTING
 from tests.support.ring_config import derive_totem
 
 SLOW = 0.3
@@ -159,7 +161,7 @@ class Cluster:
         self.configurations = Configurations()
         self.ledger = Ledger(self)
         self.quorum_log = QuorumLog()
-        self.writer = Writer(self)
+        self.writer = (ElectionWriter if timing.replication == ELECTING else Writer)(self)
         self.remote = RemoteNode(self) if has_remote else None
         self.copies = CibCache()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
@@ -358,6 +360,8 @@ class Cluster:
         if manager is None or not manager.ready:
             return
         request = messages_of_attributes.request("update", "user", attr_name=name, attr_value=value)
+        if name.startswith(ORDER_PREFIX):
+            request.set("attr_is_private", "1")
         messages_of_attributes.set_all(request, {"attr_host": of.name, "attr_set_type": "instance_attributes"})
         manager.receive("user", lambda: manager.perform(manager.core.client_request("user", 0, request, manager.now())))
 

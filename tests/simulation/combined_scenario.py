@@ -9,11 +9,13 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from itertools import count, islice
 from random import Random
 from typing import ClassVar
 
 from lxml import etree
 
+from hashell.model.election import ORDER_PREFIX, REBUILD
 from hashell.model.faults import FaultId
 from hashell.model.options.self_fencing import LEFT_RUNNING
 from hashell.operations.actions import DECLARATIONS
@@ -48,7 +50,7 @@ from tests.simulation.script import (
     Settings,
     Step,
 )
-from tests.simulation.sites import GUEST, REDIS, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
+from tests.simulation.sites import ELECTING, GUEST, REDIS, REPLICATED, WORKLOADS, combine_workloads, list_related, pairs
 from tests.simulation.waivers import Check
 from tests.simulation.watchdogs import Watchdog
 from tests.support.combinations import (
@@ -64,6 +66,10 @@ FIRST_COMBINED_SEED = 1_000_000
 #: Lower seeds draw no asynchronous replicas.
 FIRST_REDIS_SEED = 14_900_000
 _REDIS_SHARE = 0.35
+#: Lower seeds never draw ocf:hashell:postgresql.
+FIRST_ELECTING_SEED = 15_100_000
+_ELECTING_SHARE = 0.5
+_ELECTING_ALONE = 0.7  #: the share of those without other workloads, because the agent's steps are costly
 #: What only the rounds on real daemons draw, because the simulation has no model of it.
 EXCLUDED_OPTIONS = {
     "meta.monitor-on-event": "the simulated resources have no processes, units or interfaces to watch",
@@ -129,7 +135,22 @@ def choose_combination(seed: int) -> Settings:
         options=tuple(options.items()),
     )
     may_be_redis = seed >= FIRST_REDIS_SEED and has_one_primary and "meta.track-replicas" not in options
-    return replace(settings, replication=REDIS) if may_be_redis and dice.random() < _REDIS_SHARE else settings
+    if may_be_redis and dice.random() < _REDIS_SHARE:
+        settings = replace(settings, replication=REDIS)
+    # This agent must keep its data even if `requires` waives the fencing, but only with three votes.
+    may_elect = seed >= FIRST_ELECTING_SEED and "database" in workload and nodes + voters > 2
+    if not may_elect or dice.random() >= _ELECTING_SHARE:
+        return settings
+    if dice.random() < _ELECTING_ALONE:
+        tuned = settings.tuned if settings.tuned in ("", "a", "b") else REPLICATED
+        settings = replace(settings, workload=("database",), libvirt=False, tuned=tuned)
+    return replace(settings, replication=ELECTING)
+
+
+def list_electing_seeds(number: int) -> list[int]:
+    """Return the first seeds whose database uses ocf:hashell:postgresql."""
+    seeds = (seed for seed in count(FIRST_ELECTING_SEED) if choose_combination(seed).replication == ELECTING)
+    return list(islice(seeds, number))
 
 
 def label_settings(settings: Settings) -> Iterator[str]:
@@ -180,8 +201,8 @@ class CombinedScenario(ClusterScenario):
         self._longest_token = settings.token
         self._rings: set[object] = set()  #: the membership daemons that ran when all was calm
         cluster.judge.covered = self.site.covered
-        if "meta.requires" in self._options:
-            cluster.judge.unprotected = frozenset({settings.tuned})
+        self._unprotected = frozenset([settings.tuned] * ("meta.requires" in self._options))
+        cluster.judge.unprotected = self._unprotected
         if settings.slow_agents:
             cluster.longest_action = _SLOW_AGENT_SECONDS
         self._prepare_new_nodes()
@@ -324,6 +345,7 @@ class CombinedScenario(ClusterScenario):
     def _end_doubt(self, cib: etree._Element, *, is_down: bool) -> None:
         """Force the promotion of a replica that has every write, although the cluster cannot know that."""
         cluster = self.cluster
+        is_down &= cluster.settings.replication != ELECTING
         node = find_unprovable_replica(cluster, self.site, cib) if is_down and cluster.is_idle() else None
         self._hesitates_since = min(self._hesitates_since, cluster.now) if node else math.inf
         if node and cluster.now > self._hesitates_since + _HESITATION_SECONDS:
@@ -479,6 +501,7 @@ class CombinedScenario(ClusterScenario):
             if reason and self._expects_outage(cib) and self.net.now > next_repair:
                 self._repair(cluster.nodes[1])
                 next_repair = self.net.now + 30.0
+            self._rebuild_abandoned()
             return reason or find_wrong_replica_list(cluster, cib)
 
         if reason := self._wait_until_quiet(find_reason, 2 * self._patience):
@@ -491,10 +514,20 @@ class CombinedScenario(ClusterScenario):
         self._calm(self.net.now - began)
         self.labels.update(f"operation:{name}" for name in self.operator.begun if name in self.signatures["operation"])
         self.operator.forget_operations(self._read_cib())
-        cluster.judge.covered = self.site.covered
+        cluster.judge.covered, cluster.judge.unprotected = self.site.covered, self._unprotected
+        self._devices.lied_about.clear()
         cluster.writer.calm()
         self._devices.forget_fencings()
         self._rings = {host.processes["membership"] for host in cluster.hosts.values()}
+
+    def _rebuild_abandoned(self) -> None:
+        """Order the rebuild of each replica that asks for one, but only after the operator has forced a promotion."""
+        cluster = self.cluster
+        for node in (
+            cluster.nodes.values() if cluster.settings.replication == ELECTING and cluster.writer.forced else ()
+        ):
+            if "needs a rebuild" in node.machine.replica.note:
+                cluster.update_attribute(node, node, ORDER_PREFIX + REPLICATED, f"{REBUILD} {cluster.number()}")
 
     def _count_coverage(self) -> None:
         cluster, judge = self.cluster, self.cluster.judge

@@ -180,7 +180,8 @@ class Instance:
             voters = {node: each for node, each in present.items() if each.ballot == ballot.ballot and each.end}
             # The others can then confirm commits at once, and a damaged disk cannot decide alone.
             is_complete = waited > _PEER_SECONDS or all(n in voters or not s.is_usable for n, s in present.items())
-            if self.node in voters and ballot.is_decisive(voters) and is_complete:
+            is_ready = self.node in voters and not self._final  # a demoted server answers before it runs again
+            if is_ready and ballot.is_decisive(voters) and is_complete:
                 return voters
             if waited > _ELECTION_SECONDS:
                 missing = " and ".join(sorted(ballot.members - voters.keys()))
@@ -366,7 +367,7 @@ class Instance:
         if facts.mode is Mode.REPAIRING:
             return
         if self._verb == REBUILD or facts.mode is Mode.EMPTY:
-            await self._copy(view, is_precious=self._verb == REBUILD)
+            await self._copy(view, is_precious=self._verb == REBUILD, is_empty=facts.mode is Mode.EMPTY)
         elif record.system not in ("", facts.system) and facts.system:
             raise StepError("its data directory has another database, so it needs a rebuild")
         elif facts.mode is Mode.REWOUND:
@@ -491,7 +492,7 @@ class Instance:
             await self._server.start()
             self._changed_at = self._cluster.now()
 
-    async def _copy(self, view: View, *, is_precious: bool) -> None:
+    async def _copy(self, view: View, *, is_precious: bool, is_empty: bool = False) -> None:
         record, leader = view.record, _find_lead(view)
         self.standing = self.standing._replace(is_leaving=True)
         if not (record and leader):
@@ -502,6 +503,8 @@ class Instance:
             return
         await self._stop_server()  # first, so that it confirms nothing after the commit has shown it to be unlisted
         await self._cluster.commit(record, record)
+        if is_empty:  # the copy may need a rewind before it has ever followed a primary
+            await self._server.set_lineage(record.lineage)
         self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
         self._final = None
         self._cluster.log(f"copying the database from {record.primary}")

@@ -10,8 +10,8 @@ from pathlib import Path
 import hashell
 
 SOURCE = Path(hashell.__file__).parent
-#: The daemons, which store what their clients send.
-SERVERS = ("stack/", "model/cib_requests/")
+#: The daemons, which store what their clients send, and the agent that the executor runs.
+SERVERS = ("stack/", "ra/postgresql/", "model/cib_requests/")
 #: Each file that writes the CIB, the number of its writes, and why they need not pass through the shared step.
 WRITERS = {
     "operations/commit.py": (3, "the step itself: the commit, the stop before a deletion, and the end of that stop"),

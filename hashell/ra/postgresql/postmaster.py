@@ -111,6 +111,15 @@ class Postmaster:
         finally:
             await asyncio.wait([launching])  # a stop that has interrupted this must find the process
 
+    async def accepts_settings(self) -> bool:
+        """Wait until a new postmaster has loaded its libraries and rules and taken its memory, or has exited."""
+        while self.is_running:
+            await self.inspect()
+            if self.control.get("status", "").strip():
+                return self.is_running
+            await asyncio.sleep(0.01)
+        return False
+
     async def strip_overrides(self) -> None:
         """Delete what ALTER SYSTEM or a restore has set for the agent's own settings."""
         await self._programs.run_script(_STRIP)

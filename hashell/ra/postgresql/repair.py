@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Coroutine, Mapping
 from typing import Any
 
-from hashell.model.election import Standing
+from hashell.model.election import FAILED_REPAIR, Standing
 from hashell.ra.postgresql.files import Memory
 from hashell.ra.postgresql.interfaces import StepError
 from hashell.ra.postgresql.postmaster import COPY_LABEL
@@ -66,7 +66,7 @@ class Repair:
             try:
                 await work
             except StepError as error:
-                self.error = f"it could not be {activity}: {error}"
+                self.error = f"{FAILED_REPAIR}{activity}: {error}"
 
         self._activity, self._process, self.error = activity, None, ""
         self._task = asyncio.create_task(run())

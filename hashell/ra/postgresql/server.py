@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import Any
 
-from hashell.model.election import Lead, Position, Standing
+from hashell.model.election import REFUSAL, Lead, Position, Standing
 from hashell.model.workloads.postgresql_settings import LIMITS, REPLICATOR, Settings
 from hashell.ra.postgresql import repair
 from hashell.ra.postgresql.files import Configuration, Memory
@@ -147,8 +147,7 @@ class LocalServer:
         notes, control = self._memory.notes, self._postmaster.control
         self._programs.disconnect()
         if self._starting is not None:
-            self._failed, self._starting = None if self._starting == self._failed else self._starting, None
-            self._error = await self._postmaster.read_last_error()
+            self._starting, self._error = None, await self._postmaster.read_last_error()
             if notes.phase == repair.REWOUND:
                 await self._memory.store(notes._replace(phase=repair.REWINDING))
         if not facts.system:
@@ -221,7 +220,7 @@ class LocalServer:
                     raise StepError(errors[0])
         except StepError as error:
             self._write_files(self._loaded or proven)
-            self.refusal = f"the new settings are not applied, because {error}"
+            self.refusal = f"{REFUSAL} are not applied, because {error}"
         else:
             proven = settings._replace(conf=proven.conf)
             self.refusal = self.refusal if settings == self._failed else ""
@@ -264,11 +263,14 @@ class LocalServer:
             if self._memory.notes.phase != repair.REWOUND:
                 self._files.set_replication(primary_conninfo="", primary_slot_name="")
         settings, proven = self.settings, self._memory.notes.proven
-        if settings == self._failed and proven not in (None, settings):
-            self.refusal = f"the server has not started with the new settings: {self._error}"
-            settings = proven
-        elif settings != self._failed:
-            self.refusal = ""
+        self.refusal, self._failed = "", None
+        await self._launch(settings, as_primary)
+        if proven and proven != settings and not await self._postmaster.accepts_settings():
+            self.refusal = f"the server has not started with {REFUSAL}: {await self._postmaster.read_last_error()}"
+            self._failed = settings
+            await self._launch(proven, as_primary)
+
+    async def _launch(self, settings: Settings, as_primary: bool) -> None:
         self._write_files(settings, None if as_primary else self._floors())
         self._forget()
         self._starting, self._rule = settings, self._files.replication["synchronous_standby_names"]

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from enum import StrEnum
 
-from hashell.model.election import REBUILD, RESTART, Lead, Position, Record, Standing
+from hashell.model.election import NEEDS_REBUILD, REBUILD, RESTART, Lead, Position, Record, Standing
 from hashell.ra.postgresql.interfaces import Cluster, Facts, Mode, Server, StepError, View
 from hashell.ra.postgresql.standby_list import StandbyList
 
@@ -369,7 +369,7 @@ class Instance:
         if self._verb == REBUILD or facts.mode is Mode.EMPTY:
             await self._copy(view, is_precious=self._verb == REBUILD, is_empty=facts.mode is Mode.EMPTY)
         elif record.system not in ("", facts.system) and facts.system:
-            raise StepError("its data directory has another database, so it needs a rebuild")
+            raise StepError(f"its data directory has another database, {NEEDS_REBUILD}")
         elif facts.mode is Mode.REWOUND:
             await self._complete_rewind(view, facts)
         elif facts.mode is Mode.STOPPED:
@@ -469,7 +469,7 @@ class Instance:
             if facts.lineage:
                 await self._cluster.commit(record, record)  # an outdated CIB must not cost a rebuild
                 await self._server.set_lineage("")
-            raise StepError("it may have commits that the primary lacks, so it needs a rebuild")
+            raise StepError(f"it may have commits that the primary lacks, {NEEDS_REBUILD}")
         else:
             self.standing = self.standing._replace(is_diverged=True, note="it is about to be rewound")
             if leader.lead.is_rewindable and self.node not in record.members:

@@ -43,9 +43,16 @@ def is_tracked(clone: Resource) -> bool:
     has_replicas = clone.clone.clone_max > 1 or "clone-max" not in clone.meta
     has_one_primary = clone.clone.promoted_max == 1 and has_replicas and not clone.unique
     primitives = (clone.children[0] if clone.children else clone).leaves()  # they inherit the clone's value
-    if any(profile.keeps_election for profile in list_profiles(clone)):
+    if is_electing(clone):
         return False
     return has_one_primary and all(boolean(each.meta.get(TRACK_REPLICAS)) is not False for each in primitives)
+
+
+def is_electing(clone: Resource) -> bool:
+    """Return whether a clone's agent keeps the list itself, and shows by its score which nodes it could elect."""
+    if "is_electing" not in clone.scratch:
+        clone.scratch["is_electing"] = any(profile.keeps_election for profile in list_profiles(clone))
+    return bool(clone.scratch["is_electing"])
 
 
 def list_primitives(clone: Resource) -> list[str]:

@@ -148,3 +148,16 @@ def test_the_record_does_not_count_without_a_gap_in_the_upkeep(build, cib_file):
     cib_file.write_bytes(etree.tostring(cib))
     roles, plan = decide(site)
     assert (roles["node1"], plan.wanted) == (Role.PROMOTED, "node1 node2 node3")
+
+
+def test_constraint_does_not_promote_a_node_that_an_election_would_refuse(hashell, cib_file) -> None:
+    site = Site(hashell, cib_file)
+    site.load(
+        f"{FENCING}primitive db ocf:hashell:postgresql params bindir=/usr/bin datadir=/srv/db "
+        "op monitor role=Promoted interval=5s op monitor role=Unpromoted interval=10s\n"
+        "clone dbs db meta promotable=true\nlocation wanted dbs rule role=Promoted inf: #uname eq node3\n"
+    )
+    site.write(attributes("master-db", "100", "100"))
+    let_run(cib_file, db="node1 node2 node3")
+    instances = next(each for each in schedule(site.cib(), now=from_epoch(0, 0)).resources if each.id == "dbs").children
+    assert {each.next_node.name for each in instances if each.next_role == Role.PROMOTED} in ({"node1"}, {"node2"})

@@ -17,7 +17,7 @@ from hashell.stack.pengine.decision_log import Kind
 from hashell.stack.pengine.enums import INF, QuorumPolicy, Role
 from hashell.stack.pengine.merge_sort import merge_sort
 from hashell.stack.pengine.node_ranking import is_node_available
-from hashell.stack.pengine.replica_lists import is_outdated, list_election_rivals
+from hashell.stack.pengine.replica_lists import is_electing, is_outdated, list_election_rivals
 from hashell.stack.pengine.resource_queries import ASSIGNED, location_nodes, node_attribute, role_of, single_location
 from hashell.stack.pengine.unpack.location_scores import ban
 
@@ -148,7 +148,8 @@ def _set_priority(ws: WorkingSet, clone: Resource, instance: Resource) -> None:
     next_role = role_of(instance, False)
     if next_role in (Role.STARTED, Role.UNKNOWN):
         score, given = promotion_score(instance, node)
-        instance.priority = score if given else -1
+        # An election would refuse that node, so no constraint may demote a primary for it.
+        instance.priority = score if given else -INF if is_electing(clone) else -1
     elif next_role in (Role.UNPROMOTED, Role.STOPPED):
         instance.priority = -INF
     if is_outdated(ws, instance, node):

@@ -18,7 +18,6 @@ DEAD_DEVICE = "fault bad_fence_device failing=1 hanging=0 seconds=1000 wait=0"
 LYING_DEVICE = "fault lying_fence_device wait=0"
 ISOLATION = "fault isolation node=n1 seconds=1000 wait=0"
 VOTER = "nodes=2 voters=1"
-WAITS_FOR_FENCING = pytest.mark.xfail(strict=True, reason="the scheduler orders the promotion after the fencing")
 
 
 class Database(Run):
@@ -250,7 +249,6 @@ def test_a_standby_that_has_exceeded_its_slot_is_copied():
 # -- when fencing does not succeed ---------------------------------------------------------------------------
 
 
-@WAITS_FOR_FENCING
 @pytest.mark.parametrize("layout", ["nodes=3", VOTER])
 @pytest.mark.parametrize("fault", [ISOLATION, "fault dead_host node=n1 wait=0"])
 def test_the_database_fails_over_while_the_fence_device_is_dead(layout, fault):
@@ -262,7 +260,7 @@ def test_the_database_fails_over_while_the_fence_device_is_dead(layout, fault):
     run.perform("recover")
 
 
-@pytest.mark.parametrize("device", [LYING_DEVICE, pytest.param(DEAD_DEVICE, marks=WAITS_FOR_FENCING)])
+@pytest.mark.parametrize("device", [LYING_DEVICE, DEAD_DEVICE])
 @pytest.mark.parametrize("moment", ["ballot", "record", "promotion"])
 def test_a_primary_that_thaws_during_the_election_acknowledges_nothing(device, moment):
     run = start()

@@ -78,37 +78,43 @@ class SchedulerInputPreparer:
         return [(node, resource) for node, resource in named if resource in self._movable]
 
     def release(self, cib: _Element, node_ids: Collection[int]) -> None:
-        """Show the electing primaries and their addresses as stopped on nodes whose lease and hold have ended."""
+        """Let the electing primaries and their addresses fail over from the nodes whose lease and hold have ended."""
         self.released = frozenset(node_ids)
-        if node_ids and is_true(cib.get("have-quorum")):
-            self.analyse_configuration(cib)
+        unblocked = self._find_unblocked(cib, node_ids)
+        if unblocked is not None and self.self_protecting and self.self_protecting.isdisjoint(unblocked):
             for history in select_histories(cib, node_ids, self.self_protecting):
                 rewrite_as_succeeded(history, "stop")
+            _require_quorum(cib, _select_eased(cib, [self.self_protecting]))
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
         """Let eligible resources fail over before fencing, by setting requires=quorum in the scheduler's input.
 
-        `silent` holds the ids of the nodes whose fencing leases have expired. Nothing is changed if any other cluster
-        node may be unclean, because that node could still be serving clients. A remote node delays only the chains that
+        `silent` holds the ids of the nodes whose fencing leases have expired. A remote node delays only the chains that
         are active on it. Returns whether early failover was allowed.
         """
-        if not silent or not is_true(cib.get("have-quorum")):
+        unblocked = self._find_unblocked(cib, silent)
+        if unblocked is None or not self.covered:
             return False
-        self.analyse_configuration(cib)
-        doubtful = find_possibly_unclean(cib, strict=self._strict) - find_remote_node_ids(cib)
-        if not self.covered or not doubtful or not doubtful <= {str(node) for node in silent}:
-            return False
-        if self._uses_unfencing and find_member_to_unfence(cib):
-            return False
-        unblocked = find_active_without_lease(cib, set(map(str, silent))).keys()
-        chains = [chain for chain in self._chains if unblocked.isdisjoint(chain)]
-        eased = self._eased if chains == self._chains else _select_eased(cib, chains)
-        for element in _find_resources(cib, eased):
-            # No id-ref: like Pacemaker's, the scheduler does not resolve references from inside a clone.
-            word = f"{element.get('id')}-lease"
-            block = etree.SubElement(element, "meta_attributes", id=word)
-            etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
+        chains = [chain for chain in self._chains if chain.isdisjoint(unblocked)]
+        _require_quorum(cib, self._eased if chains == self._chains else _select_eased(cib, chains))
         return bool(chains)
+
+    def _find_unblocked(self, cib: _Element, silent: Collection[int]) -> Collection[str] | None:
+        """Return the resources that may be active where no lease blocks them, or None if nothing may start early.
+
+        That is so if any cluster node but the `silent` ones may be unclean, because it could still be serving clients.
+        """
+        if not silent or not is_true(cib.get("have-quorum")):
+            return None
+        self.analyse_configuration(cib)
+        if not (self.covered or self.self_protecting):
+            return None
+        doubtful = find_possibly_unclean(cib, strict=self._strict) - find_remote_node_ids(cib)
+        if not doubtful or not doubtful <= {str(node) for node in silent}:
+            return None
+        if self._uses_unfencing and find_member_to_unfence(cib):
+            return None
+        return find_active_without_lease(cib, set(map(str, silent))).keys()
 
     def taken_over(
         self, cib: _Element, returning: Collection[int] = (), *, with_stateful: bool = False
@@ -161,6 +167,14 @@ class SchedulerInputPreparer:
         self.self_protecting = find_self_protecting(cib)
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
+
+
+def _require_quorum(cib: _Element, ids: Collection[str]) -> None:
+    for element in _find_resources(cib, ids):
+        # No id-ref: like Pacemaker's, the scheduler does not resolve references from inside a clone.
+        word = f"{element.get('id')}-lease"
+        block = etree.SubElement(element, "meta_attributes", id=word)
+        etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
 
 
 def _select_eased(cib: _Element, chains: Iterable[frozenset[str]]) -> frozenset[str]:

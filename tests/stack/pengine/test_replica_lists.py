@@ -159,5 +159,6 @@ def test_constraint_does_not_promote_a_node_that_an_election_would_refuse(hashel
     )
     site.write(attributes("master-db", "100", "100"))
     let_run(cib_file, db="node1 node2 node3")
-    instances = next(each for each in schedule(site.cib(), now=from_epoch(0, 0)).resources if each.id == "dbs").children
+    ws = schedule(site.cib(), now=from_epoch(1700000000, 0)).working_set
+    instances = next(each for each in ws.resources if each.id == "dbs").children
     assert {each.next_node.name for each in instances if each.next_role == Role.PROMOTED} in ({"node1"}, {"node2"})

@@ -63,7 +63,9 @@ def test_interrupted_conversion_of_paf_loses_no_commit_and_copies_no_data(cluste
         primary, inodes = scenario.primary, list_inodes()
         query(primary, "ALTER SYSTEM SET temp_buffers = '9MB'")
         (command,) = (step.command for step in RECIPE.read_steps("Setup"))
-        interrupt = f"{command} 2>/root/log & until grep -q 'remove the guard' /root/log; do sleep 0.1; done; kill -9 $!"
+        interrupt = (
+            f"{command} 2>/root/log & until grep -q 'remove the guard' /root/log; do sleep 0.1; done; kill -9 $!"
+        )
         cluster.hosts[0].run("bash", "-c", f"touch /root/log; {interrupt}", timeout=300, check=True)
         assert "pgsqlms" in run(primary, "configure", "show")
         scenario.convert(RECIPE)
@@ -92,6 +94,23 @@ def test_settings_and_rules_reach_every_node(cluster: Cluster) -> None:
     follow(cluster, "Settings and access rules")
     check_everywhere(cluster, "SELECT current_setting('work_mem'), current_setting('max_connections')", "8MB|200")
     check_everywhere(cluster, "SELECT type FROM pg_hba_file_rules WHERE address = '198.51.100.0'", "hostssl")
+
+
+def test_minor_upgrade_restarts_every_node(cluster: Cluster) -> None:
+    """The lab has only one release of the package, so apt changes nothing."""
+    began = query(find_primary(cluster), "SELECT now()")
+    follow(cluster, "Minor upgrades")
+    check_everywhere(cluster, f"SELECT pg_postmaster_start_time() > '{began}'", "t")
+
+
+def test_node_without_data_copies_the_database_and_its_certificate(cluster: Cluster) -> None:
+    primary = find_primary(cluster)
+    newcomer = cluster.list_others(primary)[-1]
+    run(newcomer, "cluster", "stop", "-y")
+    cluster.run_steps(RECIPE.read_steps("Adding or replacing a node"), primary)
+    run(newcomer, "cluster", "start")
+    assert find_primary(cluster) == primary
+    assert query(newcomer, "SHOW ssl") == "on"
 
 
 @contextmanager
@@ -135,7 +154,7 @@ def test_major_upgrade_keeps_the_data(cluster: Cluster) -> None:
     primary = find_primary(cluster)
     query(primary, "CREATE TABLE upgraded AS SELECT 17 AS id")
     # Debian's 17.12 gives columns the option pg_attver, which conda-forge's 18.6 rejects.
-    reset = "UPDATE pg_attribute SET attoptions = NULL WHERE attoptions IS NOT NULL"
+    reset = "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384"
     for name in query(primary, "SELECT datname FROM pg_database WHERE datallowconn").split():
         primary.run("runuser", "-u", "postgres", "--", "psql", "-c", reset, name, check=True)
     assert follow(cluster, "Major upgrades", "^pg_upgradecluster", r"\g<0> --force-packages") == primary

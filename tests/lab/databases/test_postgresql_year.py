@@ -64,7 +64,7 @@ def test_interrupted_conversion_of_paf_loses_no_commit_and_copies_no_data(cluste
         query(primary, "ALTER SYSTEM SET temp_buffers = '9MB'")
         (command,) = (step.command for step in RECIPE.read_steps("Setup"))
         interrupt = (
-            f"{command} 2>/root/log & until grep -q 'remove the guard' /root/log; do sleep 0.1; done; kill -9 $!"
+            f"{command} &>/root/log & until grep -q 'remove the guard' /root/log; do sleep 0.1; done; kill -9 $!"
         )
         cluster.hosts[0].run("bash", "-c", f"touch /root/log; {interrupt}", timeout=300, check=True)
         assert "pgsqlms" in run(primary, "configure", "show")

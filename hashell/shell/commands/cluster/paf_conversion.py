@@ -17,7 +17,7 @@ from hashell.model import election
 from hashell.model.data_records import RecordReader, find_holders
 from hashell.model.hazards import Hazard
 from hashell.model.workloads.holds import find_last_primary
-from hashell.operations.commit import commit_edit, commit_workspace
+from hashell.operations.commit import commit_edit, commit_workspace, list_risks
 from hashell.operations.goals import Goal, State
 from hashell.operations.wait import take_baseline, wait_for_goals
 from hashell.shell.session import Session
@@ -57,9 +57,13 @@ def replace_paf(session: Session, preparation: PostgresqlHa, text: str, primary:
     with space.change(is_explicit=True) as before:
         for each in RecordReader(before).read(space.config.root).values():
             if each.resource == preparation.paf:
-                detach(each.element)
+                block = next(each.element.iterancestors())
+                detach(block if [*block] == [each.element] and each.key.kind != "ban" else each.element)
         if preparation.paf != server:
             rename(space.config, preparation.paf, server)
         apply_statements(space.config, space.parser.parse_text(text, "(postgresql-ha)").check(), Mode.UPDATE)
-    with session.accepting([Hazard.OUTDATED_REPLICA]):  # `stop_paf` has compared the replicas
+    # `stop_paf` has compared the replicas, so the user is not warned of the new record.
+    risks = list_risks(session, space.present(), space.outcome())
+    session.announced.update(risk.message for risk in risks if risk.hazard is Hazard.OUTDATED_REPLICA)
+    with session.accepting([Hazard.OUTDATED_REPLICA]):
         commit_workspace(session, space, last=True)

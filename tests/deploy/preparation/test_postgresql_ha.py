@@ -37,14 +37,15 @@ def no_apt(monkeypatch):
     monkeypatch.setattr(PostgresqlHa, "_check_packages", lambda self, node: None)
 
 
-def build_job(*instances, files=None, resources="", votes=3, **given):
+def build_job(*instances, files=None, resources="", nodes="", votes=3, **given):
     contents = {f"{CONFDIR}/{name}".replace(f"{CONFDIR}//", "/"): text.encode() for name, text in (files or {}).items()}
     listing = {"/conf.d/*.conf": "".join(f"file {path}\n" for path in contents if "/conf.d/" in path)}
     hosts = [
         Host(f"node{number}", {"pg_lsclusters": each, "mountpoint": each} | listing, contents if number == 1 else {})
         for number, each in enumerate(instances, 1)
     ]
-    cib = etree.fromstring(f"<cib><configuration><resources>{resources}</resources></configuration><status/></cib>")
+    sections = f"<nodes>{nodes}</nodes><resources>{resources}</resources>"
+    cib = etree.fromstring(f"<cib><configuration>{sections}</configuration><status/></cib>")
     wizard, site = load_wizard("postgresql-ha").with_preparation(), build_site(*hosts, has_third_vote=votes > 2)
     return Job(wizard, {"ip": "192.0.2.104", **given}, site, CibQuery(cib))
 
@@ -125,3 +126,11 @@ def test_conversion_keeps_the_address_and_all_data():
     job = build_job(STANDBY, FIRST, STANDBY, resources=PAF, id="ha", ip="192.0.2.99")
     assert (job.findings, list(job.primitives), job.preparation.primary) == ([], ["ha-server"], "node2")
     assert "old-TIME" not in "\n".join(job.describe())
+
+
+def test_repeated_conversion_adopts_the_settings_of_the_last_primary():
+    """PAF makes its primary a standby when it stops it."""
+    score = '<instance_attributes id="c"><nvpair id="d" name="master-pgsqld" value="1001"/></instance_attributes>'
+    nodes = f'<node id="2" uname="node2">{score}</node>'
+    job = build_job(STANDBY, STANDBY, STANDBY, resources=PAF, nodes=nodes, id="ha", ip="192.0.2.99")
+    assert job.preparation.primary == "node2"

@@ -17,8 +17,10 @@ from hashell.deploy.preparation.site import Facts, check_virtual_ip, problem
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, File, Stage, Task
 from hashell.grammar.render.formatter import format_text
 from hashell.grammar.render.quoting import name_value
+from hashell.model.data_records import find_holders
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.workloads import profile_of
+from hashell.model.workloads.holds import find_last_primary
 from hashell.model.workloads.postgresql import DEFAULT_SOCKETS, OWN, PAF
 from hashell.model.workloads.postgresql_settings import CONF, HBA, IDENT
 from hashell.system.limited_reads import read_file
@@ -67,10 +69,12 @@ class PostgresqlHa(Postgresql):
             self._settings |= _TLS
 
     def _choose_primary(self) -> str:
-        """With PAF, return the node whose settings are adopted. The last primary is known only after the stop."""
-        if self.paf:
-            facts = self.instances
-            return min(facts, key=lambda name: (not facts[name].get("system"), facts[name].get("standby")))
+        """With PAF, return the node whose settings are adopted. After a stop, only the CIB shows the last primary."""
+        if self.paf and self.query:
+            facts, cib = self.instances, self.query.root
+            last = find_last_primary(cib, self.paf) or " ".join(find_holders(cib, self.paf))
+            ranks = {name: (not each.get("system"), name != last, each.get("standby")) for name, each in facts.items()}
+            return min(ranks, key=ranks.__getitem__)
         return super()._choose_primary()
 
     def list_packages(self) -> list[str]:

@@ -141,6 +141,18 @@ class RecordReader:
         return profile_of(query.agent(primitive)).bans_standbys(query.parameters(primitive))
 
 
+def list_electing(query: CibQuery) -> list[Element]:
+    """Return the primitives whose agent keeps its own election."""
+    return [each for each in query.primitives() if profile_of(query.agent(each)).keeps_election]
+
+
+def find_electing(query: CibQuery, resource: str) -> str:
+    """Return the primitive of a clone, given either's id, if its agent keeps its own election. Otherwise, return ""."""
+    clone = replica_list.find_clone(query.root, resource)
+    primitives = () if clone is None else clone.iter("primitive")
+    return next((each.get("id", "") for each in primitives if profile_of(query.agent(each)).keeps_election), "")
+
+
 def is_recorded_ban(cib: Element, constraint: Element) -> bool:
     """Return whether a constraint is a data record, which no advice may propose to remove."""
     ident = constraint.get("id", "")
@@ -222,7 +234,7 @@ def find_overridden(before: Element, after: Element, *, transient: bool = False)
 
 
 def _is_electing(cib: Element, resource: str) -> bool:
-    return any(each.get("id") == resource for each in replica_list.list_electing(CibQuery(cib)))
+    return any(each.get("id") == resource for each in list_electing(CibQuery(cib)))
 
 
 def list_void_elections(before: Element, after: Element) -> list[str]:

@@ -19,7 +19,6 @@ from hashell.model.query import CibQuery
 from hashell.model.release import HASHELL_MARKER
 from hashell.model.text.xml_format import xpath_literal
 from hashell.model.values.scalars import boolean, integer
-from hashell.model.workloads import profile_of
 
 #: The `dc-version` of a DC that maintains the lists. Under any other, they are void.
 DC_VERSION = f"3.0.0-{HASHELL_MARKER}.2"
@@ -85,28 +84,16 @@ def find_current_nodes(cib: etree._Element, resource: str) -> tuple[str, list[st
     """
     lists, query = read_lists(cib), CibQuery(cib)
     has_elections = cib.find(f"configuration/crm_config/*[@id='{election.SET_ID}']") is not None
-    clone = _find_clone(cib, resource) if lists or has_elections else None
+    clone = find_clone(cib, resource) if lists or has_elections else None
     if clone is None or not has_one_primary(query, clone):
         return None
     primitives = {each.get("id", ""): each for each in clone.iter("primitive")}
-    for name in (name for name, each in primitives.items() if profile_of(query.agent(each)).keeps_election):
-        record = election.read_record(cib, name)
-        return record and (name, sorted(record.members))
+    for name in primitives:
+        if record := election.read_record(cib, name):
+            return name, sorted(record.members)
     if any(boolean(v) is False for each in primitives.values() for v in query.meta(each).possible(TRACK_REPLICAS)):
         return None
     return next(((name, split_nodes(lists[name])) for name in primitives if name in lists), None)
-
-
-def list_electing(query: CibQuery) -> list[etree._Element]:
-    """Return the primitives whose agent keeps its own election."""
-    return [each for each in query.primitives() if profile_of(query.agent(each)).keeps_election]
-
-
-def find_electing(query: CibQuery, resource: str) -> str:
-    """Return the primitive of a clone, given either's id, if its agent keeps its own election. Otherwise, return ""."""
-    clone = _find_clone(query.root, resource)
-    primitives = () if clone is None else clone.iter("primitive")
-    return next((each.get("id", "") for each in primitives if profile_of(query.agent(each)).keeps_election), "")
 
 
 def has_one_primary(query: CibQuery, clone: etree._Element) -> bool:
@@ -125,7 +112,7 @@ def has_one_primary(query: CibQuery, clone: etree._Element) -> bool:
 
 def has_outdated_replica(cib: etree._Element, resource: str) -> bool:
     """Return whether a clone's list is in force, and lacks a cluster node that has room for a replica."""
-    found, clone = find_current_nodes(cib, resource), _find_clone(cib, resource)
+    found, clone = find_current_nodes(cib, resource), find_clone(cib, resource)
     if found is None or clone is None:
         return False
     _, listed = found
@@ -138,7 +125,7 @@ def has_outdated_replica(cib: etree._Element, resource: str) -> bool:
 
 def has_listed_replica(cib: etree._Element, resource: str) -> bool:
     """Return False if a list is in force that names only bundle nodes which the resource does not have."""
-    found, top = find_current_nodes(cib, resource), _find_clone(cib, resource)
+    found, top = find_current_nodes(cib, resource), find_clone(cib, resource)
     if found is None or top is None:
         return True
     if top.tag != "bundle":
@@ -146,7 +133,7 @@ def has_listed_replica(cib: etree._Element, resource: str) -> bool:
     return any(node.name in found[1] for node in list_bundle_nodes(top))
 
 
-def _find_clone(cib: etree._Element, resource: str) -> etree._Element | None:
+def find_clone(cib: etree._Element, resource: str) -> etree._Element | None:
     tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master", "bundle"))
     return next((top for top in tops if any(each.get("id") == resource for each in top.iter())), None)
 

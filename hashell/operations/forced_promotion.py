@@ -12,8 +12,8 @@ from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model import election
 from hashell.model.cib.hidden_parts import require_visible
-from hashell.model.data_records import RecordReader, find_holders, list_outdated, list_pairs
-from hashell.model.replica_list import find_electing, has_one_primary, read_hosts
+from hashell.model.data_records import RecordReader, find_electing, find_holders, list_outdated, list_pairs
+from hashell.model.replica_list import has_one_primary, read_hosts
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import PRIMARY_SCORE, find_last_primary, has_lost_election, is_held

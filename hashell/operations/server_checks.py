@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from hashell.client.diagnostics import Warned
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.node_kinds import NodeKind, remote_nodes
+from hashell.model.data_records import list_electing
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.query import CibQuery
-from hashell.model.replica_list import list_electing
 from hashell.model.secrets import PLACEHOLDER, redact_value
 from hashell.model.workloads import profile_of
 

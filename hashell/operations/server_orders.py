@@ -12,9 +12,9 @@ from hashell.client.diagnostics import failed
 from hashell.client.sources import LiveSource
 from hashell.model import election
 from hashell.model.cib.hidden_parts import require_visible
+from hashell.model.data_records import find_electing
 from hashell.model.diagnostics import HashellError
 from hashell.model.election import Standing
-from hashell.model.replica_list import find_electing
 from hashell.model.replica_state import Answer, State, describe_gap
 from hashell.model.values.ids import base_name
 from hashell.operations.context import Context, T

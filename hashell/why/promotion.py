@@ -6,9 +6,10 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
+from hashell.model.data_records import find_electing
 from hashell.model.hints import Remedy
 from hashell.model.query import CibQuery
-from hashell.model.replica_list import find_electing, split_nodes
+from hashell.model.replica_list import split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scores import clip, score_text
 from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held

@@ -21,10 +21,10 @@ from hashell.grammar.edit.nvpairs import update_pair
 from hashell.grammar.editable_cib import Cib, object_id
 from hashell.grammar.syntax_tree import keyword_of
 from hashell.model.cib.feature_set import has_renamed_options
+from hashell.model.data_records import list_electing
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.hazards import Hazard
 from hashell.model.options.cluster import NEWER_NAMES, PROPERTIES
-from hashell.model.replica_list import list_electing
 from hashell.model.values.durations import milliseconds
 from hashell.model.values.scalars import boolean
 

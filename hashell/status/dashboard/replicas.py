@@ -7,10 +7,11 @@ from collections.abc import Iterator, Sequence
 from lxml.etree import _Element
 
 from hashell.lightclass import replace
+from hashell.model.data_records import find_electing
 from hashell.model.election import ALONE, NEEDS_REBUILD, REPAIRING, read_record
 from hashell.model.hints import Advice
 from hashell.model.query import CibQuery
-from hashell.model.replica_list import find_current_nodes, find_electing
+from hashell.model.replica_list import find_current_nodes
 from hashell.model.replica_state import Finding, Replica, State, list_asking_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer_of

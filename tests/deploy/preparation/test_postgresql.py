@@ -54,6 +54,8 @@ def test_database_with_data_becomes_the_primary(instances, erase, primary):
         ((f"{FIRST}standby yes", NONE, NONE), "", "unsupported-feature"),
         ((FIRST, f"{EMPTY}instance 17/other", NONE), "", "unsupported-feature"),
         ((f"{FIRST}override synchronous_standby_names", NONE, NONE), "", "conflicting-arguments"),
+        ((f"{FIRST}later listen_addresses", NONE, NONE), "", "conflicting-arguments"),
+        ((f"{FIRST}commit local", NONE, NONE), "", "conflicting-arguments"),
         ((FIRST, f"{NONE}free 100", NONE), "", "cannot-write"),
         ((FIRST, f"{EMPTY}mounted yes", NONE), "", "unsupported-feature"),
         ((f"datadir /srv/db\n{FIRST}", f"{EMPTY}occupied yes", NONE), "node2", "file-exists"),
@@ -62,6 +64,11 @@ def test_database_with_data_becomes_the_primary(instances, erase, primary):
 )
 def test_unclear_or_unsafe_situation_is_refused(instances, erase, reason):
     assert list_reasons(inspect_nodes(*instances, erase=erase)) == [reason]
+
+
+@pytest.mark.parametrize(("nodes", "copies"), [(3, 1), (4, 1), (5, 2)])
+def test_every_quorum_without_the_primary_has_a_synchronous_standby(nodes, copies):
+    assert f"'ANY {copies} (" in describe(inspect_nodes(FIRST, *[NONE] * (nodes - 1)))
 
 
 def test_unreachable_host_causes_no_further_problem():

@@ -43,6 +43,12 @@ pg_lsclusters --no-header 2>/dev/null | while read -r version name port status o
     grep -qsx 'LABEL: {LABEL}' backup_label && echo "copy yes"
     grep -soE '^(listen_addresses|primary_conninfo|primary_slot_name|synchronous_standby_names)' postgresql.auto.conf |
         sed 's/^/override /'
+    conf=/etc/postgresql/$version/$name
+    server="runuser -u $owner -- /usr/lib/postgresql/$version/bin/postgres -D $conf"
+    echo "commit $($server -C synchronous_commit 2>/dev/null)"
+    later=$(LC_ALL=C ls -d $conf/conf.d/*.conf 2>/dev/null | LC_ALL=C awk -v own=$conf/conf.d/cluster.conf '$0 > own')
+    {{ sed '1,/^include_dir/d' $conf/postgresql.conf; cat /dev/null $later; }} 2>/dev/null |
+        grep -ioE '^[[:space:]]*(listen_addresses|primary_conninfo|synchronous_standby_names)' | sed 's/^ */later /'
 done
 """
 # The place of a standby's copy is the primary's data directory, which need not be the standby's own.

@@ -10,6 +10,7 @@ from hashell.deploy.preparation.postgresql.instances import DEFAULT_PORT, GUARD_
 from hashell.deploy.preparation.site import TOOLS, Facts, find_subnet, list_addresses_beside, problem
 from hashell.deploy.preparation.tasks import Call, Command, File, Stage, Task
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.election import count_copies
 
 _SETTINGS = """\
 # The same on all nodes. After a change, run `hashell cluster copy` on this file, and reload every server.
@@ -37,7 +38,8 @@ mv $file.new $file
 _CREATE_ROLE = """
 {psql} -Atc "SELECT 1 FROM pg_roles WHERE rolname = '{user}'" | grep -q 1 ||
     {psql} -c 'CREATE ROLE {user} LOGIN REPLICATION'
-printf '%s\\n' "$password" "$password" | setsid -w {psql} -c '\\password {user}'
+printf '%s\\n' "$password" "$password" | setsid -w {psql} -c "SET password_encryption = 'scram-sha-256'" \\
+    -c '\\password {user}'
 """
 _CLONE = """
 rm -rf {data}.hashell-new
@@ -72,6 +74,14 @@ class PostgresqlPaf(Postgresql):
         for setting in instance.list_values("override"):
             message = f"{self.primary}: ALTER SYSTEM has set {setting}, which would override the cluster's value"
             yield problem(message, f"in psql: ALTER SYSTEM RESET {setting}", reason="conflicting-arguments")
+        for setting in instance.list_values("later") if instance.get("includes") else ():
+            message = f"{self.primary}: {self._confdir} sets {setting} after the place of conf.d/cluster.conf"
+            yield problem(
+                message, "delete that line, which would override the cluster's", reason="conflicting-arguments"
+            )
+        if (commit := instance.get("commit")) in ("local", "off"):
+            message = f"{self.primary}: synchronous_commit is {commit}, so a failover could lose commits"
+            yield problem(message, "set it to on", reason="conflicting-arguments")
         if instance.get("instance") and not instance.get("includes"):
             message = f"{self.primary}: {self._confdir}/postgresql.conf does not include conf.d"
             yield problem(message, "append the line: include_dir = 'conf.d'", reason="invalid-file")
@@ -101,7 +111,7 @@ class PostgresqlPaf(Postgresql):
             {name: [stop, *self._list_standby_tasks(name)] for name in standbys},
             site.on_all(
                 stop,
-                File(synchronous, f"synchronous_standby_names = 'ANY 1 ({names})'\n"),
+                File(synchronous, f"synchronous_standby_names = 'ANY {count_copies(len(site.hosts))} ({names})'\n"),
                 File(GUARD_FILE, _GUARD),
                 Command("reload systemd", "systemctl daemon-reload"),
             ),

@@ -17,8 +17,9 @@ from hashell.client.sources import LiveSource
 from hashell.deploy.host_setup.system import run_hashell_on
 from hashell.deploy.polling import attempts
 from hashell.grammar.editable_cib import Cib
+from hashell.model.data_records import find_electing
 from hashell.model.hazards import Hazard
-from hashell.model.replica_list import PREFIX, find_electing, read_lists, split_nodes
+from hashell.model.replica_list import PREFIX, read_lists, split_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads.holds import is_held
 from hashell.operations.actions import Action

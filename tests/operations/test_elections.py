@@ -115,6 +115,7 @@ def test_an_unusable_parameter_is_refused(site: Site, name: str, value: str, cau
 )
 def test_a_valid_rule_is_accepted(site: Site, rule: str) -> None:
     site.run("resource", "param", "db", "set", "hba.10", rule)
+    assert read_parameters(site)["hba.10"] == rule
 
 
 @pytest.mark.skipif(BINDIR is None, reason="needs Debian's postgresql package")

@@ -108,7 +108,7 @@ def test_manual_steps_make_the_same_settings():
 
     def read(text):
         found = set(re.findall(settings, re.sub(r"application_name=\w+", "", text.replace('"', ""))))
-        return {each for each in found if not each.startswith("rolname")}
+        return {each for each in found if not each.startswith(("rolname", "password_encryption"))}  # only for a session
 
     assert read(wizard) == read(manual)
     assert len(read(wizard)) == 12

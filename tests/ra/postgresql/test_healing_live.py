@@ -69,6 +69,7 @@ def test_crashed_primary_restarts_in_place_and_a_second_crash_fails_over(site: S
     wait_for_rows(site, "1 2")
 
 
+@pytest.mark.full
 def test_all_nodes_lose_power_while_the_primary_writes_alone(site: Site) -> None:
     for node in ("node2", "node3"):
         site.run("-y", "-w", "node", "standby", node)
@@ -88,6 +89,7 @@ def test_all_nodes_lose_power_while_the_primary_writes_alone(site: Site) -> None
     wait_for_rows(site, "1")
 
 
+@pytest.mark.full
 def test_emptied_standby_is_copied_and_a_foreign_database_is_kept(site: Site) -> None:
     site.query("node1", "INSERT INTO rows VALUES (1)")
     for node in ("node2", "node3"):
@@ -103,6 +105,7 @@ def test_emptied_standby_is_copied_and_a_foreign_database_is_kept(site: Site) ->
     assert (site.files / "node3/global/pg_control").read_bytes() == before
 
 
+@pytest.mark.full
 def test_standby_beyond_the_limit_of_its_slot_is_copied(unstarted: Site) -> None:
     site = unstarted
     site.start("conf.max_slot_wal_keep_size=16MB", "conf.wal_keep_size=0")
@@ -119,6 +122,7 @@ def test_standby_beyond_the_limit_of_its_slot_is_copied(unstarted: Site) -> None
     assert list_old_copies(site) == ["node3.hashell-old", "node3.old"] and (site.files / "node3.old/own").exists()
 
 
+@pytest.mark.full
 def test_overrides_cannot_defeat_the_replication(site: Site) -> None:
     for statement in ("synchronous_standby_names = ''", "max_connections = 150", "fsync = off"):
         site.query("node1", f"ALTER SYSTEM SET {statement}")
@@ -132,6 +136,7 @@ def test_overrides_cannot_defeat_the_replication(site: Site) -> None:
     wait_for_rows(site, "1")
 
 
+@pytest.mark.full
 def test_standby_that_is_promoted_by_hand_acknowledges_nothing_and_keeps_its_data(site: Site) -> None:
     site.query("node2", "SELECT pg_promote(false)")
     site.wait_until_redundant("node1", "node3")
@@ -140,6 +145,7 @@ def test_standby_that_is_promoted_by_hand_acknowledges_nothing_and_keeps_its_dat
     assert not list_old_copies(site)
 
 
+@pytest.mark.full
 def test_smart_shutdown_does_not_leave_a_primary_that_refuses_clients(site: Site) -> None:
     site.run_program("pg_ctl", "stop", "-W", "-m", "smart", "-D", str(site.files / "node1"))
     wait_until(lambda: "has crashed" in site.run("status"), "the restart")
@@ -147,6 +153,7 @@ def test_smart_shutdown_does_not_leave_a_primary_that_refuses_clients(site: Site
     wait_for_rows(site, "1")
 
 
+@pytest.mark.full
 def test_commits_of_a_server_that_ran_outside_the_cluster_are_not_rewound(site: Site) -> None:
     site.cut_power("node1")
     site.query(site.wait_until_redundant("node2", "node3"), "INSERT INTO rows VALUES (1)")

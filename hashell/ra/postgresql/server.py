@@ -50,6 +50,15 @@ _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
 # Recycled segments have names in the future, so the lowest name is the oldest.
 _LOG = """SELECT json_build_array((SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'),
   (pg_control_checkpoint()).timeline_id)"""
+# The standbys get up to a second for the rest of the segment, while clients are still served.
+_SWITCH_SEGMENT = f"""DO $$ DECLARE goal pg_lsn; BEGIN
+PERFORM pg_switch_wal();
+goal := pg_current_wal_flush_lsn();
+FOR attempt IN 1..100 LOOP
+  EXIT WHEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid
+    WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND write_lsn < goal);
+  PERFORM pg_sleep(0.01);
+END LOOP; END $$"""
 _LIMITS = f"SELECT json_object_agg(name, setting::int) FROM pg_settings WHERE name = ANY ('{{{','.join(LIMITS)}}}')"
 _RULE_ERRORS = """SELECT to_json(ARRAY(SELECT 'an access rule is invalid: ' || error FROM pg_hba_file_rules
   WHERE error IS NOT NULL UNION ALL SELECT 'a user map is invalid: ' || error FROM pg_ident_file_mappings
@@ -288,8 +297,10 @@ class LocalServer:
         with suppress(StepError):
             if not self._postmaster.is_running:
                 await self._postmaster.inspect()
-            elif segment and not is_urgent:  # while clients are still served, so that the last checkpoint is short
+            elif segment and not is_urgent:
+                # Both shorten the pause: the last checkpoint, and the segment that each standby receives again.
                 await self._programs.query("CHECKPOINT", self.stop_seconds / 2)
+                await self._programs.query(_SWITCH_SEGMENT)
         self._forget()
         await self._postmaster.stop(0.0 if is_urgent else self.stop_seconds / 2)
         with suppress(StepError):

@@ -146,6 +146,7 @@ class Instance:
         final = former.end if former and former.is_final and not record.ballot else None
         if not final or not final.timeline == record.timeline == self._following:
             return None
+        await self._detach()
         if not (own := await self._server.read_end()) or own.position[:2] < final[:2]:
             return None
         staying = {node: each for node, each in view.peers.items() if node in record.members and not each.is_leaving}
@@ -200,7 +201,11 @@ class Instance:
             await self._cluster.wait(URGENT)
             if (end := await self._server.read_end()) and end.position[:2] > own[:2]:
                 own, deadline = end.position, self._cluster.now() + _ELECTION_SECONDS
-        # The source could win a later election while this node stalls, and lead it onto its timeline.
+        await self._detach()
+
+    async def _detach(self) -> None:
+        """Stop receiving. The source could win a later election while this node stalls, and pass on its timeline."""
+        self._following = 0
         await self._server.follow(None)
         while not await self._server.is_detached():
             await self._cluster.wait(URGENT)
@@ -347,7 +352,9 @@ class Instance:
             except StepError as error:
                 self._note(f"it cannot keep the log for its standbys: {error}")
             await self._list.maintain(view, record, facts, self.copies)
-            if not lead.is_rewindable and any(each.is_diverged for each in view.peers.values()):
+            # The promotion's own checkpoint takes minutes, for which a crash would cost a long recovery.
+            is_due = self._list.is_settled and self._cluster.now() > self._changed_at + _URGENT_SECONDS
+            if not lead.is_rewindable and (is_due or any(each.is_diverged for each in view.peers.values())):
                 await self._server.checkpoint()
 
     # Steps of a standby
@@ -420,7 +427,9 @@ class Instance:
             self.standing = self.standing._replace(is_usable=True)
             self._answer(record, self._final)
             await self._cluster.publish(self.standing, is_eligible=self._is_eligible(view, facts))
-        is_awaited = self._final is not None and (record.ballot or record.primary != self.node) and not self._error
+        # With enough other standbys, the restart would only compete with the promotion.
+        is_needed = record.ballot or (record.primary != self.node and len(record.standbys) <= record.copies)
+        is_awaited = self._final is not None and is_needed and not self._error
         if view.is_managed and (is_awaited or now >= self._start_at):
             if self._error:
                 self._final = None

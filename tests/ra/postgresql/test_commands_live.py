@@ -55,6 +55,7 @@ def test_a_pending_setting_is_applied_by_a_rolling_restart(site: Site) -> None:
     assert started == {node: site.query(node, "SELECT pg_postmaster_start_time()") for node in started}
 
 
+@pytest.mark.full
 def test_a_lost_lone_primary_is_replaced_and_rebuilt(site: Site) -> None:
     assert site.attempt("resource", "rebuild", "db", "node1").returncode
     assert site.attempt("-y", "resource", "force-promote", "db", "node2").returncode

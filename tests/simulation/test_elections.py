@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.election import Record, read_record
+from hashell.model.election import Position, Record, read_record
+from hashell.ra.postgresql.interfaces import Facts, Mode
+from hashell.ra.postgresql.state_machine import _is_in_lineage
 from tests.simulation.cluster import Violation
 from tests.simulation.database_run import Run
 from tests.simulation.replicas.postgres import SimulatedServer
@@ -131,6 +133,7 @@ def test_one_of_two_listed_standbys_is_not_promoted_until_the_other_answers():
 @pytest.mark.parametrize("moment", ["ballot", "record", "promotion"])
 def test_an_election_is_repeated_after_its_winner_has_failed(fault, moment):
     run = start()
+    run.server("n2").is_link_broken = moment == "ballot"  # a candidate that has the last record needs no ballot
     run.perform("operation move subject=database node=n2 wait=0")
     has_come = {
         "ballot": lambda: run.record().ballot,
@@ -138,6 +141,7 @@ def test_an_election_is_repeated_after_its_winner_has_failed(fault, moment):
         "promotion": lambda: run.server("n2").is_writable,
     }
     assert run.wait_until(has_come[moment])
+    run.server("n2").is_link_broken = False
     run.perform(f"fault {fault} wait=5", "serve")
     assert run.cluster.writer.is_served
     run.perform("recover")
@@ -224,7 +228,7 @@ def test_a_primary_whose_executor_ended_during_the_promotion_is_rewound():
     run.perform("operation move subject=database node=n2 wait=0")
     assert run.cluster.net.run_until(lambda: run.server("n2").is_writable, 30.0)
     run.perform("fault killed_daemon node=n2 daemon=lrmd wait=0", "fault broken_replication node=n2 wait=3")
-    assert run.server("n2").lineage == run.record("n1").lineage
+    assert run.server("n2").lineage.startswith(run.record("n1").lineage)
     run.perform("fault dead_host node=n2 wait=0", "serve", "recover")
 
 
@@ -333,3 +337,11 @@ def test_a_former_primary_that_is_never_repaired_is_noticed(monkeypatch):
     monkeypatch.setattr(SimulatedServer, "rewind", do_nothing)
     with pytest.raises(Violation, match="does not follow"):
         run.perform("recover")
+
+
+def test_older_data_that_is_mounted_after_a_forced_promotion_is_not_rewound():
+    record = Record("n2", timeline=5, lineage="new")
+    facts = Facts(Mode.STANDBY, lineage="new/5")
+    assert _is_in_lineage(facts, record, Position(5, 1))
+    assert not _is_in_lineage(facts, record, Position(4, 1))
+    assert not _is_in_lineage(facts._replace(lineage="old/2"), record, Position(5, 1))

@@ -29,7 +29,7 @@ class Facts(NamedTuple):
 
     mode: Mode
     system: str = ""  #: the database's identifier
-    lineage: str = ""  #: that of the last record under which this data followed or was the primary
+    lineage: str = ""  #: that of the last record under which it followed or led, a slash, and its first timeline in it
     is_original: bool = False  #: a stopped database that no cluster has used as a standby or a primary
     flushed: int = 0  #: the offset up to which the log is on disk; before a start, what it needs to be consistent
     is_streaming: bool = False

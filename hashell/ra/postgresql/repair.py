@@ -88,6 +88,9 @@ class Repair:
 
     async def _copy(self, source: Standing, slot: str, is_precious: bool) -> None:
         memory, programs = self._memory, self._programs
+        lineage = memory.notes.lineage
+        if is_precious:  # the old data must not pass for the copy if this fails before it has been moved
+            await memory.store(memory.notes._replace(lineage=""))
         needs: Counter[str] = Counter()  # KiB by directory
         for size, _, place in (line.partition("|") for line in (await programs.ask_peer(source, _SIZES)).splitlines()):
             needs[place if place.startswith("/") else programs.datadir] += int(size) * 11 // 10240
@@ -95,6 +98,7 @@ class Repair:
             await programs.create_directory(directory, is_configured=directory == programs.datadir)
         if memory.notes.phase not in (MOVING, COPYING):
             await self._prepare(needs, is_precious)
+        await memory.store(memory.notes._replace(lineage=lineage))
         wal, *tablespaces = memory.notes.directories
         for directory in filter(None, (programs.datadir, wal, *tablespaces)):
             if memory.notes.phase == COPYING:

@@ -124,9 +124,11 @@ class LocalServer:
             self._stored_password = self.password
         if self._repair.is_running:
             return Facts(Mode.REPAIRING, note=self._repair.describe())
-        if notes.phase == repair.COPYING:
+        if notes.phase not in ("", repair.MOVING) and not self._postmaster.is_running:
             await self._postmaster.inspect()
-            if {_IDENTIFIER, "is a copy"} & self._postmaster.control.keys() == {_IDENTIFIER}:
+            control = self._postmaster.control
+            is_other = "is a copy" not in control if notes.phase == repair.COPYING else "has run elsewhere" in control
+            if is_other and _IDENTIFIER in control:
                 notes = notes._replace(phase="", lineage="")  # an administrator has put a database there
                 await self._memory.store(notes)
         if notes.phase not in ("", repair.REWOUND):

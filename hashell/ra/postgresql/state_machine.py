@@ -54,7 +54,7 @@ class Instance:
         self._is_replayed = False  # it has found the end of its log since its start
         self._is_candidate = False
         self._has_lost = False  # it could not get the log of a more advanced standby
-        self._verb = self._token = self._done = self._error = ""
+        self._lineage = self._verb = self._token = self._done = self._error = ""
         self._record: Record | None = None
         self._mode, self._is_placed = Mode.STOPPED, False  # in the last step; it had a promotion score or a primary
         self._changed_at = self._ordered_at = self._crashed_at = self._start_at = self._copy_at = -float("inf")
@@ -122,10 +122,10 @@ class Instance:
             standbys, timeline = await self._elect(former)
         copies = min(self.copies, len(standbys))
         kept = min(former.copies, copies)
-        system = (await self._server.observe()).system
+        system = (await self._observe()).system
         listed = former.members - {self.node} if kept else frozenset()
         record = Record(self.node, listed, kept, timeline, former.lineage, system)
-        await self._server.set_lineage(record.lineage)
+        await self._join_lineage(record)
         await self._cluster.commit(former, record)
         self._list = StandbyList(self._server, self._cluster)
         self._cluster.log(f"elected for timeline {timeline}, with the standbys: {' '.join(sorted(standbys)) or 'none'}")
@@ -258,12 +258,14 @@ class Instance:
 
     async def _observe(self) -> Facts:
         try:
-            return await self._server.observe()
+            facts = await self._server.observe()
         except StepError as error:
             if self.role is Role.STANDBY:  # a primary's monitor decides on it
                 self.standing = self.address._replace(has_data=True, done=self._done, note=str(error))
                 await self._cluster.publish(self.standing, is_eligible=False)
             raise
+        self._lineage = facts.lineage
+        return facts
 
     def _note(self, text: str) -> None:
         self.standing = self.standing._replace(note=text)
@@ -338,12 +340,12 @@ class Instance:
         self._verb = ""  # a primary is never rebuilt
         record = view.record
         if record is None or record.timeline < self._timeline:  # deleted or restored, or the archive had that timeline
-            lineage = record.lineage if record and record.primary == self.node else self._cluster.make_token()
+            lineage = facts.lineage.partition("/")[0] or self._cluster.make_token()
             renewed = Record(self.node, timeline=self._timeline, lineage=lineage, system=facts.system)
             if record:
                 await self._cluster.commit(record, record)
             await self._cluster.commit(record, renewed)
-            await self._server.set_lineage(lineage)
+            await self._join_lineage(renewed)
         elif record.primary != self.node:
             self.failure = f"the record names {record.primary} as the primary"
         else:
@@ -373,8 +375,10 @@ class Instance:
             self._following = 0
         if facts.mode is Mode.REPAIRING:
             return
+        if self._verb == REBUILD and not leader and self.node in record.members:
+            self._verb = ""  # the election needs this data
         if self._verb == REBUILD or facts.mode is Mode.EMPTY:
-            await self._copy(view, is_precious=self._verb == REBUILD, is_empty=facts.mode is Mode.EMPTY)
+            await self._copy(view, is_precious=self._verb == REBUILD)
         elif record.system not in ("", facts.system) and facts.system:
             raise StepError(f"its data directory has another database, {NEEDS_REBUILD}")
         elif facts.mode is Mode.REWOUND:
@@ -462,10 +466,12 @@ class Instance:
             self._note("" if self._is_replayed else "it is replaying its log")
         elif not (leader := _find_lead(view)) or not leader.lead:
             return
+        elif not _is_in_lineage(facts, record, end.position) and end.position.timeline >= record.timeline:
+            await self._await_rebuild(record, facts)  # the primary may have taken the number of its timeline again
         elif end.position.leads_to(leader.lead.start):
             # An outdated CIB could name a former primary, which must not get this node's confirmations.
             await self._cluster.commit(record, record)
-            await self._server.set_lineage(record.lineage)
+            await self._join_lineage(record)
             self._answer(record, None)
             self._following, self._has_lost, self._progress = record.timeline, False, (0, 0.0)
             await self._server.follow(leader)
@@ -474,11 +480,8 @@ class Instance:
         elif not end.is_exact:
             await self._stop_server()  # a restart finds the end of the last whole record
             self._start_at = -float("inf")
-        elif facts.lineage != record.lineage or end.position.timeline >= record.timeline:
-            if facts.lineage:
-                await self._cluster.commit(record, record)  # an outdated CIB must not cost a rebuild
-                await self._server.set_lineage("")
-            raise StepError(f"it may have commits that the primary lacks, {NEEDS_REBUILD}")
+        elif not _is_in_lineage(facts, record, end.position) or end.position.timeline >= record.timeline:
+            await self._await_rebuild(record, facts)
         else:
             self.standing = self.standing._replace(is_diverged=True, note="it is about to be rewound")
             if leader.lead.is_rewindable and self.node not in record.members:
@@ -487,6 +490,17 @@ class Instance:
                 await self._cluster.commit(record, record)
                 self._cluster.log(f"rewinding from {record.primary}")
                 await self._server.rewind(leader, record.timeline)
+
+    async def _await_rebuild(self, record: Record, facts: Facts) -> None:
+        if facts.lineage:
+            await self._cluster.commit(record, record)  # an outdated CIB must not cost a rebuild
+            await self._server.set_lineage("")
+        raise StepError(f"it may have commits that the primary lacks, {NEEDS_REBUILD}")
+
+    async def _join_lineage(self, record: Record) -> None:
+        """Note from which timeline this node's data belongs to a lineage, because older data can be mounted later."""
+        if not self._lineage.startswith(f"{record.lineage}/"):
+            await self._server.set_lineage(f"{record.lineage}/{record.timeline}")
 
     async def _complete_rewind(self, view: View, facts: Facts) -> None:
         """Let a rewound server replay the log of its source. With any other, it might never become consistent."""
@@ -501,7 +515,7 @@ class Instance:
             await self._server.start()
             self._changed_at = self._cluster.now()
 
-    async def _copy(self, view: View, *, is_precious: bool, is_empty: bool = False) -> None:
+    async def _copy(self, view: View, *, is_precious: bool) -> None:
         record, leader = view.record, _find_lead(view)
         self.standing = self.standing._replace(is_leaving=True)
         if not (record and leader):
@@ -512,8 +526,7 @@ class Instance:
             return
         await self._stop_server()  # first, so that it confirms nothing after the commit has shown it to be unlisted
         await self._cluster.commit(record, record)
-        if is_empty:  # the copy may need a rewind before it has ever followed a primary
-            await self._server.set_lineage(record.lineage)
+        await self._join_lineage(record)  # the copy may need a rewind before it has ever followed a primary
         self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
         self._final = None
         self._cluster.log(f"copying the database from {record.primary}")
@@ -535,3 +548,9 @@ def _select_sources(record: Record, voters: Mapping[str, Standing]) -> Mapping[s
     """Return the voters whose log the winner must have. A stopped one cannot send it, so it counts only if needed."""
     serving = {node: each for node, each in voters.items() if not each.is_leaving}
     return serving if record.is_decisive(serving) else voters
+
+
+def _is_in_lineage(facts: Facts, record: Record, end: Position) -> bool:
+    """Return whether every commit that a node's data may have acknowledged is covered by the record."""
+    lineage, _, since = facts.lineage.partition("/")
+    return lineage == record.lineage and since.isdecimal() and end.timeline >= int(since)

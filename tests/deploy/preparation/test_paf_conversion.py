@@ -37,12 +37,15 @@ def convert(tmp_path, monkeypatch):
 
     def run(*controls):
         hosts = (StubHost(f"node{number}", {"pg_controldata": each}) for number, each in enumerate(controls, 1))
-        preparation = SimpleNamespace(values={"id": "db"}, paf="pgsqld", server="db-server", site=build_site(*hosts))
+        preparation = SimpleNamespace(
+            primary="node1", values={"id": "db"}, paf="pgsqld", server="db-server", site=build_site(*hosts)
+        )
         preparation.derive_values = lambda: {"bindir": "/bin", "datadir": "/data"}
 
         def steps(session, words, commit):
             text = load_wizard("postgresql-ha").generate({"ip": "192.0.2.104"})
-            paf_conversion.replace_paf(session, preparation, text, paf_conversion.stop_paf(session, preparation))
+            paf_conversion.check_database(session, preparation, text)
+            paf_conversion.commit_database(session, preparation, text, paf_conversion.stop_paf(session, preparation))
 
         monkeypatch.setattr(wizards, "_run", steps)
         main(["-F", "--accept-risk=unfenced-data", "script", "run", "postgresql-ha"])

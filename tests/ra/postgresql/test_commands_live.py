@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
+
 from tests.ra.postgresql.conftest import Site
 from tests.support.patience import wait_until
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from hashell.client.diagnostics import Warned
 from hashell.client.host import Host
 from hashell.deploy.preparation.site import Facts, problem
+from hashell.deploy.preparation.tasks import SEARCH_PATH
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.workloads.postgresql_settings import CONF, REPLICATOR, list_conflicts
 
@@ -50,6 +51,9 @@ class Adoption:
             del self.settings[name]
 
     def _read(self, file: Path) -> str:
+        """Return a file's text, or "" if the database's account, which chooses these paths, could not read it."""
+        if self._host.run(f"{SEARCH_PATH}; runuser -u postgres -- test -r {shlex.quote(str(file))}").returncode:
+            return ""
         return (self._host.read_optional(file) or b"").decode(errors="replace")
 
     def _read_settings(self, file: Path, depth: int = 0) -> Iterator[tuple[str, str]]:

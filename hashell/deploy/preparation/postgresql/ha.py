@@ -94,6 +94,9 @@ class PostgresqlHa(Postgresql):
         head, _, operations = server.partition(" op ")
         if self._has_address:
             others = [line for line in others if not re.search(rf"\s{re.escape(self.values['id'])}-ip[\s:]", line)]
+        if self.query and self.query.root.xpath("//primitive[@type='remote'] | //nvpair[@name='remote-node']"):
+            clone = self.values["id"]
+            others.append(f"location {clone}-on-members {clone} resource-discovery=never rule -inf: #kind ne cluster")
         return format_text("\n".join([f"{head} {' '.join(words)} op {operations}", *others, ""]))
 
     def check_unmanaged(self) -> Iterator[Diagnostic]:

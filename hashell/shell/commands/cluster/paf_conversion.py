@@ -1,4 +1,4 @@
-"""The steps on the cluster by which the wizard postgresql-ha takes over the instances of PAF."""
+"""The commits of the wizard postgresql-ha, and the stop of a cluster of PAF that it converts."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from hashell.model.hazards import Hazard
 from hashell.model.workloads.holds import find_last_primary
 from hashell.operations.commit import commit_edit, commit_workspace, list_risks
 from hashell.operations.goals import Goal, State
+from hashell.operations.server_checks import check_servers
 from hashell.operations.wait import take_baseline, wait_for_goals
 from hashell.shell.session import Session
 
@@ -49,8 +50,27 @@ def _read_position(control: Facts) -> tuple[int, ...]:
     return max(int(control.get(name) or 0) for name in names), *(int(part, 16) for part in checkpoint)
 
 
-def replace_paf(session: Session, preparation: PostgresqlHa, text: str, primary: str) -> None:
-    """Replace the stopped clone and its records in one commit. Raises HashellError."""
+def check_database(session: Session, preparation: PostgresqlHa, text: str) -> None:
+    """Raise HashellError if the commit would refuse the new resource, which must be known before the old one stops."""
+    try:
+        _stage_database(session, preparation, text, preparation.primary)
+        check_servers(session.workspace.present(), session.workspace.outcome())
+    finally:
+        session.drop_workspace()
+
+
+def commit_database(session: Session, preparation: PostgresqlHa, text: str, primary: str) -> None:
+    """Commit the resource with its first record, in place of any stopped clone of PAF. Raises HashellError."""
+    space = session.workspace
+    _stage_database(session, preparation, text, primary)
+    # The wizard has compared the nodes' data, so the user is not warned of the new record.
+    risks = list_risks(session, space.present(), space.outcome())
+    session.announced.update(risk.message for risk in risks if risk.hazard is Hazard.OUTDATED_REPLICA)
+    with session.accepting([Hazard.OUTDATED_REPLICA]):
+        commit_workspace(session, space, last=True)
+
+
+def _stage_database(session: Session, preparation: PostgresqlHa, text: str, primary: str) -> None:
     space, server = session.workspace, preparation.server
     record = election.override_record(None, primary, secrets.token_hex(4)).format()
     text += f'property {election.SET_ID}: {election.PREFIX}{server}="{record}"\n'
@@ -59,11 +79,6 @@ def replace_paf(session: Session, preparation: PostgresqlHa, text: str, primary:
             if each.resource == preparation.paf:
                 block = next(each.element.iterancestors())
                 detach(block if [*block] == [each.element] and each.key.kind != "ban" else each.element)
-        if preparation.paf != server:
+        if preparation.paf not in ("", server):
             rename(space.config, preparation.paf, server)
         apply_statements(space.config, space.parser.parse_text(text, "(postgresql-ha)").check(), Mode.UPDATE)
-    # `stop_paf` has compared the replicas, so the user is not warned of the new record.
-    risks = list_risks(session, space.present(), space.outcome())
-    session.announced.update(risk.message for risk in risks if risk.hazard is Hazard.OUTDATED_REPLICA)
-    with session.accepting([Hazard.OUTDATED_REPLICA]):
-        commit_workspace(session, space, last=True)

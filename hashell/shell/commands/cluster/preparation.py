@@ -33,7 +33,7 @@ from hashell.operations.commit import commit_workspace
 from hashell.operations.goals import Goal
 from hashell.operations.goals import State as GoalState
 from hashell.operations.wait import take_baseline, wait_for_transition
-from hashell.shell.commands.cluster.paf_conversion import replace_paf, stop_paf
+from hashell.shell.commands.cluster.paf_conversion import check_database, commit_database, stop_paf
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
 from hashell.shell.dispatch import run_line
@@ -187,11 +187,12 @@ def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, st
     preparation = job.preparation
     installation, *stages = preparation.plan()
     try:
-        if isinstance(preparation, PostgresqlHa) and preparation.paf:
+        if isinstance(preparation, PostgresqlHa):
             run_stages(session.tell, preparation.site.hosts, [installation])
-            primary = stop_paf(session, preparation)
+            check_database(session, preparation, job.text)
+            primary = stop_paf(session, preparation) if preparation.paf else preparation.primary
             run_stages(session.tell, preparation.site.hosts, stages)
-            replace_paf(session, preparation, job.text, primary)
+            commit_database(session, preparation, job.text, primary)
             return job
         run_stages(session.tell, preparation.site.hosts, [installation, *stages])
         if not job.command:

@@ -47,8 +47,8 @@ _ROWS = (
     ),
     _Row(
         "PostgreSQL, power loss",
-        "Three nodes, synchronous replication. The fence device reports that the node is off. Patroni has its shortest "
-        "`ttl`, 20 s",
+        "Three nodes, synchronous replication with PAF. The fence device reports that the node is off. Patroni has its "
+        "shortest `ttl`, 20 s",
         "postgresql",
         "power loss",
         "Patroni",

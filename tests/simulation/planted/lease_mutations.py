@@ -60,7 +60,7 @@ FAULTS = (
     Fault(
         "unknown-node-is-silent",
         "model.fencing_lease_policy.scheduler_input",
-        "SchedulerInputPreparer.ease",
+        "SchedulerInputPreparer._find_unblocked",
         "or not doubtful <= {str(node) for node in silent}",
         "",
         "loss_beside_a_broken_node",
@@ -120,8 +120,8 @@ FAULTS = (
     Fault(
         "everything-counts-as-covered",
         "model.fencing_lease_policy.scheduler_input",
-        "SchedulerInputPreparer.ease",
-        "in _find_resources(cib, eased)",
+        "_require_quorum",
+        "in _find_resources(cib, ids)",
         'in cib.iterfind("configuration/resources/*")',
         "refusing_device",
     ),

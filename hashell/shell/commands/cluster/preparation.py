@@ -185,16 +185,16 @@ def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, st
     session.end_line()  # the preparation can take hours
     session.confirmed.update(confirmed)
     preparation = job.preparation
-    installation, *stages = preparation.plan()
     try:
         if isinstance(preparation, PostgresqlHa):
+            installation, *stages = preparation.plan()
             run_stages(session.tell, preparation.site.hosts, [installation])
             check_database(session, preparation, job.text)
             primary = stop_paf(session, preparation) if preparation.paf else preparation.primary
             run_stages(session.tell, preparation.site.hosts, stages)
             commit_database(session, preparation, job.text, primary)
             return job
-        run_stages(session.tell, preparation.site.hosts, [installation, *stages])
+        run_stages(session.tell, preparation.site.hosts, preparation.plan())
         if not job.command:
             space = session.workspace
             space.apply(space.parser.parse_text(job.text, f"({job.name})").check(), Mode.CREATE)

@@ -50,7 +50,9 @@ class StandbyList:
             await self._cluster.commit(record, record._replace(standbys=standbys, copies=kept))
             self._goal = await self._server.require(wanted, copies)
             self._rule = wanted, copies
-            self._cluster.log(f"commits wait for {copies} of {' '.join(sorted(wanted))}" if copies else "writing alone")
+            self._cluster.inform(
+                f"commits wait for {copies} of {' '.join(sorted(wanted))}" if copies else "writing alone"
+            )
         elif sum(facts.senders.get(node, -1) >= self._goal for node in wanted) >= copies:
             await self._cluster.commit(record, record._replace(standbys=wanted, copies=copies))
 

@@ -128,7 +128,9 @@ class Instance:
         await self._join_lineage(record)
         await self._cluster.commit(former, record)
         self._list = StandbyList(self._server, self._cluster)
-        self._cluster.log(f"elected for timeline {timeline}, with the standbys: {' '.join(sorted(standbys)) or 'none'}")
+        self._cluster.inform(
+            f"elected for timeline {timeline}, with the standbys: {' '.join(sorted(standbys)) or 'none'}"
+        )
         self.role, self._timeline, self._has_lost, self._final = Role.PRIMARY, timeline, False, None
         await self._server.promote(timeline, standbys, copies)
         facts = await self._server.observe()
@@ -192,7 +194,7 @@ class Instance:
     async def _fetch(self, node: str, source: Standing, own: Position, goal: Position) -> None:
         if source.is_leaving or not own.leads_to(goal):
             raise StepError(f"{node} has more recent data, which this node cannot get")
-        self._cluster.log(f"fetching the last log records from {node}")
+        self._cluster.inform(f"fetching the last log records from {node}")
         await self._server.follow(source._replace(lead=None))
         deadline = self._cluster.now() + _ELECTION_SECONDS
         while own[:2] < goal[:2]:
@@ -488,7 +490,7 @@ class Instance:
                 self._start_at = -float("inf")
                 await self._stop_server()
                 await self._cluster.commit(record, record)
-                self._cluster.log(f"rewinding from {record.primary}")
+                self._cluster.inform(f"rewinding from {record.primary}")
                 await self._server.rewind(leader, record.timeline)
 
     async def _await_rebuild(self, record: Record, facts: Facts) -> None:
@@ -529,7 +531,7 @@ class Instance:
         await self._join_lineage(record)  # the copy may need a rewind before it has ever followed a primary
         self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
         self._final = None
-        self._cluster.log(f"copying the database from {record.primary}")
+        self._cluster.inform(f"copying the database from {record.primary}")
         try:
             await self._server.copy(leader, is_precious=is_precious)
         finally:

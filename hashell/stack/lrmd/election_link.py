@@ -57,7 +57,7 @@ class ElectionLink:
     def make_token(self) -> str:
         return os.urandom(4).hex()
 
-    def log(self, text: str) -> None:
+    def inform(self, text: str) -> None:
         log.info("%s: %s", self._resource, text)
 
     async def wait(self, seconds: float) -> None:

@@ -290,7 +290,9 @@ def meta(session: Session, words: list[str]) -> None:
 
 
 def param(session: Session, words: list[str]) -> None:
-    owner = nvpairs.find_setting_owner(Cib(session.connection.read_cib()), words[0], words[2])
+    owner = words[0]
+    if "." in words[2]:  # only a server's settings have a prefix, and the search costs a copy of the CIB
+        owner = nvpairs.find_setting_owner(Cib(session.connection.read_cib()), owner, words[2])
     _attribute(session, "instance_attributes", "param", [owner, *words[1:]])
 
 

@@ -31,8 +31,8 @@ async def test_metadata_is_complete(settings: NodeSettings, kind: str) -> None:
         assert action is not None and action.timeout
     for parameter in meta.parameters:
         assert parameter.shortdesc and parameter.longdesc
-        assert parameter.required or parameter.default is not None or kind in ("webserver", "IPaddr2")
-        assert parameter.required == (parameter.name == "ip")
+        assert parameter.required or parameter.default is not None or kind in ("webserver", "IPaddr2", "postgresql")
+        assert parameter.required == (parameter.name in ("ip", "bindir", "datadir"))
     monitor = meta.action("monitor")
     assert monitor is not None and monitor.interval
 
@@ -49,7 +49,8 @@ def test_agent_is_executable_and_embeds_well_formed_metadata(kind: str) -> None:
     assert used <= {"name", "unique", "unique-group", "required", "reloadable"}
 
 
-@pytest.mark.parametrize("kind", TYPES)
+# The PostgreSQL agent needs a cluster; tests/ra/postgresql/ runs it.
+@pytest.mark.parametrize("kind", [kind for kind in TYPES if kind != "postgresql"])
 async def test_life_cycle_is_idempotent(settings: NodeSettings, kind: str) -> None:
     do = Bench(settings, kind)
     assert (await do("validate-all")).rc == 0

@@ -8,10 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import TYPE_CHECKING
 
 from hashell.model.diagnostics import HashellError
-from hashell.model.operation import OperationResult
 from hashell.ra.agent_class import AgentClass
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.ocf import OcfClass
@@ -23,9 +21,7 @@ from hashell.stack.fencing_lease.lease_guard import LeaseGuard
 from hashell.stack.lrmd.executor_base import ExecutorBase
 from hashell.stack.lrmd.fence_resources import FenceResources
 from hashell.stack.lrmd.fenced_peers import FencedPeers
-
-if TYPE_CHECKING:
-    from hashell.stack.lrmd.postgresql_agent import PostgresqlAgent
+from hashell.stack.lrmd.postgresql_agent import PostgresqlAgent
 
 log = logging.getLogger(__name__)
 
@@ -34,7 +30,7 @@ class ExecutorDaemon(ExecutorBase):
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "lrmd")
         self._fenced_peers = self.own(FencedPeers(settings, self._list_running))
-        self._postgresql: PostgresqlAgent | None = None
+        self.replicas.explain = self._postgresql.explain
 
     def run_agent(self, asked: RunAgent) -> None:
         super().run_agent(asked)
@@ -44,23 +40,16 @@ class ExecutorDaemon(ExecutorBase):
         return self.core.list_running() if self.core is not None else []
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
+        self._postgresql = self.own(PostgresqlAgent(self.settings, self._record))
         fencing = self.own(FenceResources(self.settings, self._fencer_lost))
         for klass in classes:
             if isinstance(klass, StonithClass):
                 klass.runner = fencing.run
             elif isinstance(klass, OcfClass):
-                klass.electing = self._run_electing
+                klass.electing = self._postgresql.run
                 if not self.settings.embedded:  # embedded nodes only simulate IPs
                     klass.addresses = self.own(AddressDispatcher(LeaseGuard(self.settings.address_dir)))
         return classes
-
-    async def _run_electing(self, job: AgentJob) -> OperationResult:
-        if self._postgresql is None:
-            from hashell.stack.lrmd.postgresql_agent import PostgresqlAgent  # most nodes need not load it
-
-            self._postgresql = self.own(PostgresqlAgent(self.settings, self._record))
-            self.replicas.explain = self._postgresql.explain
-        return await self._postgresql.run(job)
 
     def _fencer_lost(self) -> None:
         self.deliver(lambda core: core.fencer_lost(self.now()))

@@ -15,6 +15,7 @@ from hashell.stack.supervisor.check_process import run_forked
 
 #: What hashelld or hashell-remoted may import after its start. A test compares this with the source.
 LAZY_MODULES = (
+    "difflib",
     "hashell.model.error_reason_codes",
     "hashell.ra.dbus_library",
     "hashell.stack.wire.peers.cpg_connection",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import random
+import signal
 import subprocess
 import time
 from collections import Counter
@@ -184,6 +185,7 @@ class Faults:
             try:
                 yield
                 self._restore()
+                process.send_signal(signal.SIGCONT)  # nsenter stops itself when a freeze stops its child
                 output, _ = process.communicate(timeout=_RECOVERY_SECONDS)
             finally:
                 process.kill()

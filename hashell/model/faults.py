@@ -183,11 +183,18 @@ class FaultId(StrEnum):
         "repair the disks of the nodes and of the voter; {} shows which has failed",
     )
     SERVER_CRASH = "server-crash", Threshold(expiry=3600), "{subject} has crashed on {node}, and was restarted there"
+    ARCHIVE_GAP = (
+        "archive-gap",
+        Threshold(expiry=86400),
+        "the WAL archive of {subject} may have a gap from the failover to {node}",
+        "history log {node}",
+        "take a new backup, because a restore of an earlier one may end there; {} names the files",
+    )
 
     @property
     def is_notice(self) -> bool:
-        """Whether the fault can be deliberate or is already cured, and so does not fail the health check."""
-        return self in (FaultId.RESTART_NEEDED, FaultId.NO_QUORUM_PROVIDER, FaultId.SERVER_CRASH)
+        """Whether the fault can be deliberate or may be cured already, and so does not fail the health check."""
+        return self in (FaultId.RESTART_NEEDED, FaultId.NO_QUORUM_PROVIDER, FaultId.SERVER_CRASH, FaultId.ARCHIVE_GAP)
 
 
 @dataclass(frozen=True)

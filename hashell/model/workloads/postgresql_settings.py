@@ -7,6 +7,8 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 CONF, HBA, IDENT = PREFIXES = ("conf.", "hba.", "ident.")
+#: The major versions that the agent supports.
+VERSIONS = range(15, 19)
 #: The role with which the nodes log in to each other.
 REPLICATOR = "hashell_replicator"
 #: The settings that must not be lower on a standby, with their defaults and their names in pg_controldata.
@@ -38,7 +40,7 @@ DEFAULTS = {
     "wal_sender_timeout": "15s",
 }
 _CHOICES = {"synchronous_commit": ("on", "remote_apply"), "wal_level": ("replica", "logical")}
-_LEAST = {"max_wal_senders": 8, "max_replication_slots": 4}
+_LEAST = {"max_wal_senders": 8, "max_replication_slots": 5}
 
 
 class Settings(NamedTuple):

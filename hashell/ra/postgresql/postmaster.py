@@ -70,7 +70,7 @@ echo $!
 
 class Postmaster:
     def __init__(self, programs: Programs, resource: str, logfile: str) -> None:
-        self._programs, self._resource, self._logfile = programs, resource, logfile
+        self._programs, self.resource, self._logfile = programs, resource, logfile
         self._pid, self._started = 0, ""
         self._command = ""  # of a postmaster that this process has not started
         self._path = programs.datadir  # without links
@@ -102,7 +102,7 @@ class Postmaster:
         words = ("sh", "-c", _LAUNCH, "sh", self._logfile, f"{self._programs.bindir}/postgres", *options)
 
         async def run() -> None:
-            self._pid = int(await self._programs.run(*words, env={"OCF_RESOURCE_INSTANCE": self._resource}))
+            self._pid = int(await self._programs.run(*words, env={"OCF_RESOURCE_INSTANCE": self.resource}))
             self._started, self._command = read_start_time(self._pid), ""
 
         launching = asyncio.create_task(run())

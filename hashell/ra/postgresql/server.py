@@ -15,6 +15,7 @@ from typing import Any
 from hashell.model.election import REFUSAL, Lead, Position, Standing
 from hashell.model.workloads.postgresql_settings import LIMITS, REPLICATOR, Settings
 from hashell.ra.postgresql import repair
+from hashell.ra.postgresql.archive import Archive, read_offset
 from hashell.ra.postgresql.files import Configuration, Memory
 from hashell.ra.postgresql.interfaces import End, Facts, Mode, StepError
 from hashell.ra.postgresql.postmaster import Postmaster
@@ -23,6 +24,7 @@ from hashell.ra.postgresql.programs import Programs
 #: The rule of a standby, so that one that is promoted by hand acknowledges nothing.
 _NOBODY = '"hashell nobody"'
 _SLOT_PREFIX = "hashell_"
+_ARCHIVE_SLOT = f"{_SLOT_PREFIX}_archive"
 _IDENTIFIER = "Database system identifier"
 #: Seconds that a stop between the actions may take, and for which a step waits for a checkpoint.
 STOP_SECONDS, _CHECKPOINT_SECONDS = 1200.0, 1.0
@@ -44,6 +46,7 @@ _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
     WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND slot_type = 'physical') AS slots,
   EXISTS (SELECT FROM pg_stat_get_activity(NULL)
     WHERE NOT standby AND wait_event ~* '^wal(sync|write)$') AS is_flushing,
+  current_setting('archive_mode') = 'on' AS is_archiving,
   json_build_object('synchronous_standby_names', current_setting('synchronous_standby_names'),
     'primary_conninfo', current_setting('primary_conninfo')) AS settings
   FROM pg_is_in_recovery() AS standby) state"""
@@ -83,6 +86,7 @@ class LocalServer:
     def __init__(self, node: str, programs: Programs, postmaster: Postmaster, memory: Memory) -> None:
         self._node, self._programs, self._postmaster, self._memory = node, programs, postmaster, memory
         self._files, self._repair = Configuration(programs), repair.Repair(programs, memory)
+        self._archive = Archive(programs, postmaster)
         self.settings, self.password, self.stop_seconds = Settings({}, (), ()), "", STOP_SECONDS
         self.on_promotion: Callable[[], None] = lambda: None  #: called before the server can become a primary
         self.refusal = ""  #: why the server does not have the configured settings
@@ -187,14 +191,20 @@ class LocalServer:
         return facts._replace(mode=Mode.STANDBY, flushed=flushed, is_streaming=is_streaming, is_paused=row["is_paused"])
 
     async def _lead(self) -> Lead:
-        timeline, size = int(self._row["segment"][:8], 16), int(self._postmaster.control["Bytes per WAL segment"])
+        timeline, size = int(self._row["segment"][:8], 16), self._segment_size
         oldest, checkpointed = await self._programs.query(_LOG)
         if oldest is None:
             raise StepError("its pg_wal has no segments")
         # Whole segments, so that the standing rarely changes.
         slots = {name: offset // size * size for name, (offset, _) in (self._row["slots"] or {}).items() if offset}
+        if self._row["is_archiving"] and self._archive.start:  # the slot may have exceeded its limit
+            slots[_ARCHIVE_SLOT] = self._archive.start
         start = Position(timeline, 0, await self._read_forks(timeline))
-        return Lead(start, (int(oldest[:8], 16) << 32) + int(oldest[8:], 16) * size, slots, checkpointed == timeline)
+        return Lead(start, read_offset(oldest, size), slots, checkpointed == timeline)
+
+    @property
+    def _segment_size(self) -> int:
+        return int(self._postmaster.control["Bytes per WAL segment"])
 
     async def _read_forks(self, timeline: int) -> tuple[tuple[int, int], ...]:
         if timeline > 1 and timeline not in self._forks:
@@ -291,6 +301,7 @@ class LocalServer:
         self._row, self._loaded, self._starting, self._end, self._forks = {}, None, None, None, {}
         self._is_detached, self._role_password, self._stall = False, "", (0, 0.0, 0)
         self._drop_checkpoints()
+        self._archive.forget()
         self._programs.disconnect()
 
     async def stop(self, *, is_urgent: bool = False) -> Position | None:
@@ -394,18 +405,35 @@ class LocalServer:
         return int(await self._programs.query("SELECT pg_current_wal_flush_lsn() - '0/0'"))
 
     async def keep_slots(self, nodes: Collection[str], wanted: Collection[str], lead: Lead | None) -> None:
-        slots, known = self._row.get("slots") or {}, {name_slot(node) for node in nodes if node != self._node}
+        row, slots = self._row, self._row.get("slots") or {}
+        known = {name_slot(node) for node in nodes if node != self._node}
+        needed = known.intersection(map(name_slot, wanted))
         # A standby keeps for a peer what the primary keeps, and for the primary what this node itself has confirmed.
         goals = {name: lead.slots.get(name, lead.slots.get(name_slot(self._node), 0)) for name in slots} if lead else {}
-        calls = [f"pg_create_physical_replication_slot('{name}', true)" for name in known - slots.keys()
-                 if name in map(name_slot, wanted)]  # fmt: skip
+        if start := await self._find_unarchived(lead, slots.get(_ARCHIVE_SLOT, [None])[0]):
+            goals[_ARCHIVE_SLOT] = start
+            known.add(_ARCHIVE_SLOT)
+            needed.add(_ARCHIVE_SLOT)
+        calls = [f"pg_create_physical_replication_slot('{name}', true)" for name in needed - slots.keys()]
         for name, (offset, is_active) in slots.items():
             if not is_active and (name not in known or offset is None):  # None: it has exceeded the limit
                 calls.append(f"pg_drop_replication_slot('{name}')")
-            elif not is_active and offset < min(goals.get(name, 0), self._row["replayed"] or 0):
+            elif not is_active and offset < min(goals.get(name, 0), row["replayed" if lead else "flushed"] or 0):
                 calls.append(f"pg_replication_slot_advance('{name}', '0/0'::pg_lsn + {goals[name]})")
         for call in calls:
             await self._programs.query(f"SELECT count(*) FROM {call}")
+
+    async def _find_unarchived(self, lead: Lead | None, slot: int | None) -> int | None:
+        """Return the offset from which the archive may lack WAL, or None without one. A primary works to raise it."""
+        if lead:
+            self._archive.start = lead.slots.get(_ARCHIVE_SLOT)
+        elif self._row["is_archiving"]:
+            timeline = int(self._row["segment"][:8], 16)
+            end = Position(timeline, self._row["flushed"], await self._read_forks(timeline))
+            await self._archive.maintain(end, slot, self._segment_size)
+        else:
+            self._archive.start = None
+        return self._archive.start
 
     async def checkpoint(self) -> None:
         with suppress(StepError):

@@ -18,7 +18,7 @@ from hashell.model.replica_state import Answer, State
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.ids import base_name
 from hashell.model.values.scalars import integer
-from hashell.model.workloads.postgresql_settings import list_conflicts, read_settings
+from hashell.model.workloads.postgresql_settings import VERSIONS, list_conflicts, read_settings
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.orphans import AgentRecord
 from hashell.ra.postgresql.files import Memory
@@ -39,7 +39,6 @@ from hashell.system.timeouts import running_timeout
 
 log = logging.getLogger(__name__)
 
-_VERSIONS = range(15, 19)
 #: The parameters that identify a server. A change of any other needs no restart.
 _PLACES = ("bindir", "datadir", "pgport", "pghost", "system_user", "logfile")
 #: Seconds of a stop's timeout that are kept for ending the server by force.
@@ -175,8 +174,8 @@ class _Host:
             raise _Unusable(f"{programs.bindir} has no program postgres; install PostgreSQL, or correct bindir")
         script = 'postgres -V | cut -d " " -f 3; cat "$0/PG_VERSION" 2>/dev/null || true'
         program, *data = (integer(word.partition(".")[0]) for word in (await programs.run_script(script)).split())
-        if program not in _VERSIONS:
-            raise _Unusable(f"PostgreSQL {program} is not supported; use {_VERSIONS[0]} to {_VERSIONS[-1]}")
+        if program not in VERSIONS:
+            raise _Unusable(f"PostgreSQL {program} is not supported; use {VERSIONS[0]} to {VERSIONS[-1]}")
         if data not in ([], [program]):
             raise _Unusable(f"{programs.datadir} is of PostgreSQL {data[0]}, but bindir has {program}")
 

@@ -21,7 +21,7 @@ def test_a_fault_is_shown_once_and_never_as_severe(id: str) -> None:
     board = build_board(cluster(), DaemonState(faults=tuple(faults)))
     (shown,) = (each for each in (*problems_of(board), *notices_of(board)) if "the {cause}" in each.text)
     assert (shown.node, shown.since, shown.severe) == ("node2", 1000, False)
-    assert shown.notice == (id in ("restart-needed", "no-quorum-provider", "server-crash"))
+    assert shown.notice == (id in ("restart-needed", "no-quorum-provider", "server-crash", "archive-gap"))
 
 
 def test_a_flapping_node_is_one_problem_that_names_none_of_its_peers() -> None:

@@ -22,10 +22,9 @@ from hashell.model.diagnostics import Diagnostic
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import find_last_primary
 from hashell.model.workloads.postgresql import DEFAULT_SOCKETS, OWN, PAF
-from hashell.model.workloads.postgresql_settings import CONF, HBA, IDENT
+from hashell.model.workloads.postgresql_settings import CONF, HBA, IDENT, VERSIONS
 from hashell.system.limited_reads import read_file
 
-_VERSIONS = ("15", "16", "17", "18")
 # In the data directory, so that every copy and every backup of the database has them.
 _CERTIFICATE, _KEY = "cluster.crt", "cluster.key"
 _TLS = {"ssl": "on", "ssl_cert_file": _CERTIFICATE, "ssl_key_file": _KEY}
@@ -133,9 +132,9 @@ class PostgresqlHa(Postgresql):
         return super()._find_obstacle(name, instance)
 
     def _check_primary(self, instance: Facts) -> Iterator[Diagnostic]:
-        if self.version and self.version not in _VERSIONS:
+        if self.version and self.version not in map(str, VERSIONS):
             message = f"{self.primary}: PostgreSQL {self.version} is not supported"
-            yield problem(message, f"use {_VERSIONS[0]} to {_VERSIONS[-1]}", reason="unsupported-feature")
+            yield problem(message, f"use {VERSIONS[0]} to {VERSIONS[-1]}", reason="unsupported-feature")
         yield from self._adoption.findings
         for setting, path in self._settings.items():
             if setting.endswith("_file") and path.startswith("/") and not path.startswith(f"{self.datadir}/"):

@@ -19,6 +19,7 @@ from hashell.model.quorum.start_alone import list_replicated
 _RECORD_TAGS = ("nvpair", "rsc_location")
 _RECORD_SECTIONS = ("crm_config", "nodes", "constraints")
 _HOLDER_TAGS = ("cib", "configuration", *_RECORD_SECTIONS, "cluster_property_set", "node", "instance_attributes")
+_RESOURCE_TAGS = ("resources", "clone", "master", "group", "primitive")
 _LITERAL = re.compile(r"""(['"])(.+?)\1""")
 
 
@@ -45,6 +46,8 @@ def _is_wholesale(cib: etree._Element, request: CibRequest) -> bool:
         return data is not None and data.find("version/source") is None
     if op not in ("cib_replace", "cib_delete", "cib_modify", "cib_create"):
         return op == "cib_erase"
+    if _may_void_election(cib, request):
+        return True
     if request.options & CallOption.XPATH:
         targets = [each for each in matches_of(cib, request.section or "") if _may_hold_records(each)]
     elif request.section in (None, "", "all", "cib", "configuration", *_RECORD_SECTIONS):
@@ -60,6 +63,15 @@ def _is_wholesale(cib: etree._Element, request: CibRequest) -> bool:
         targets = [each for one in targets for each in (one if one.tag == request.section else [one])]
     # The removal of a node includes its records.
     return any(each.tag in _HOLDER_TAGS and (op, each.tag) != ("cib_delete", "node") for each in targets)
+
+
+def _may_void_election(cib: etree._Element, request: CibRequest) -> bool:
+    """Return whether a request could add, delete or replace a primitive, whose election record is then void."""
+    if request.section == "status" or not election.list_recorded(cib):
+        return False
+    is_selected = request.op == "cib_delete" and request.options & CallOption.XPATH
+    targets = matches_of(cib, request.section or "") if is_selected else [request.data]
+    return any(each is not None and each.tag in _RESOURCE_TAGS for each in targets)
 
 
 def _may_hold_records(element: etree._Element) -> bool:

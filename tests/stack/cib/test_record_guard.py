@@ -7,6 +7,7 @@ from copy import deepcopy
 import pytest
 from lxml import etree
 
+from hashell.model import election
 from hashell.model.cib import patchset
 from hashell.model.cib.document import CallOption, Rc
 from hashell.model.cib.version import CibVersion
@@ -198,3 +199,23 @@ def test_a_cluster_without_replicas_gets_the_request_as_it_is():
     network = Network("a", "b")
     assert call(network, "cib_replace", etree.Element("constraints"), cib_section="constraints") == Rc.OK
     assert [parse(text).get("cib_op") for _, text, _ in network.sent_besides_pings()] == ["cib_replace"]
+
+
+@pytest.mark.parametrize(
+    ("data", "more"),
+    [
+        ('<clone id="pg"/>', {}),
+        ('<clone id="pg"/>', {"cib_section": "resources"}),
+        (None, {"cib_section": "//clone[@id='pg']", "options": XPATH}),
+    ],
+)
+def test_an_election_record_is_deleted_with_its_resource(data, more):
+    clone = '<clone id="pg"><primitive id="server" class="ocf" provider="hashell" type="postgresql"/></clone>'
+    cib = build_cib(resources=clone)
+    block = etree.SubElement(cib.find("*/crm_config"), "cluster_property_set", id=election.SET_ID)
+    etree.SubElement(block, "nvpair", id="election", name=f"{election.PREFIX}server", value="primary=a")
+    network = Network("a", "b", documents={"a": cib, "b": deepcopy(cib)})
+    assert call(network, "cib_delete", data, **more) == Rc.OK
+    result = network["a"].core.document
+    assert result.find(".//clone[@id='pg']") is None and not election.list_recorded(result)
+    assert read_lists(result) == {"db": "a"}

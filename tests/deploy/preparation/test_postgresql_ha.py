@@ -24,9 +24,11 @@ PAF = """<clone id="ha"><primitive id="pgsqld" class="ocf" provider="heartbeat" 
 
 
 class Host(StubHost):
-    """A host on which `test -e` finds only the given files."""
+    """A host on which `test -e` and `cat` find only the given files."""
 
     def run(self, script, data=None):
+        if path := script.partition("runuser -u postgres -- cat ")[2]:
+            return subprocess.CompletedProcess([], 0, self.files.get(path, b""), b"")
         if script.startswith("test -e "):
             return subprocess.CompletedProcess([], int(script.removeprefix("test -e ") not in self.files), b"", b"")
         return super().run(script, data)

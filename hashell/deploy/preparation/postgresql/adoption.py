@@ -52,9 +52,9 @@ class Adoption:
 
     def _read(self, file: Path) -> str:
         """Return a file's text, or "" if the database's account, which chooses these paths, could not read it."""
-        if self._host.run(f"{SEARCH_PATH}; runuser -u postgres -- test -r {shlex.quote(str(file))}").returncode:
-            return ""
-        return (self._host.read_optional(file) or b"").decode(errors="replace")
+        return self._host.run(f"{SEARCH_PATH}; runuser -u postgres -- cat {shlex.quote(str(file))}").stdout.decode(
+            errors="replace"
+        )
 
     def _read_settings(self, file: Path, depth: int = 0) -> Iterator[tuple[str, str]]:
         for name, quoted, bare in _SETTING.findall(self._read(file) if depth <= _MAX_DEPTH else ""):

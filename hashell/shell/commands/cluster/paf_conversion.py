@@ -6,6 +6,7 @@ import re
 import secrets
 import shlex
 
+from hashell.authoring.record_keeping import check_adoptions
 from hashell.client.diagnostics import failed
 from hashell.deploy.preparation.postgresql.ha import PostgresqlHa
 from hashell.deploy.preparation.site import Facts
@@ -65,6 +66,7 @@ def commit_database(session: Session, preparation: PostgresqlHa, text: str, prim
     _stage_database(session, preparation, text, primary)
     # The wizard has compared the nodes' data, so the user is not warned of the new record.
     risks = list_risks(session, space.present(), space.outcome())
+    session.announced.update(each.text() for each in check_adoptions(space.present(), space.outcome()))
     session.announced.update(risk.message for risk in risks if risk.hazard is Hazard.OUTDATED_REPLICA)
     with session.accepting([Hazard.OUTDATED_REPLICA]):
         commit_workspace(session, space, last=True)

@@ -208,7 +208,7 @@ def build_node_details(
     if view.state == "standby":
         story.suggest_commands(Remedy("node online", name))
     if view.state == "maintenance":
-        story.suggest_commands(Remedy("node ready", name))
+        story.suggest_commands(Remedy("node ready", view.maintenance_owner))
     if name in shot.board.unseen:
         story.suggest_commands("corosync status", view.start_command())  # it may be in another partition, or stopped
     if view.state == "UNCLEAN" and not wait and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):

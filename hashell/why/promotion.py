@@ -15,6 +15,7 @@ from hashell.model.values.scores import clip, score_text
 from hashell.model.workloads.holds import describe_wait, has_lost_election, is_held
 from hashell.stack.pengine import Role, current_node, find_list, has_holds, is_outdated, parse_role, promotion_score
 from hashell.stack.pengine.decision_log import Kind
+from hashell.status.dashboard.board_builder import find_maintenance_owner
 from hashell.why.action_dependencies import (
     blocked_start_causes,
     is_scheduled,
@@ -247,7 +248,8 @@ def _promoted_max_cause(case: SchedulerDecisions, instance: Resource, node: Node
     where = ", ".join(winner.name for winner in winners)
     if winners and all(winner.maintenance for winner in winners):
         text = f"promoted-max={most}, and the instance on {where} keeps the role while its node is in maintenance"
-        return Cause(kind="promoted-max", id=id, remedy=Remedy("node ready", winners[0].name), text=text)
+        remedy = Remedy("node ready", find_maintenance_owner(winners[0]).name)
+        return Cause(kind="promoted-max", id=id, remedy=remedy, text=text)
     rivals = (each for each in clone.children if any(leaf.next_role == Role.PROMOTED for leaf in each.leaves()))
     weakest = min(rivals, key=lambda each: each.promotion_priority, default=None)
     if weakest is None or weakest.promotion_priority < instance.promotion_priority:

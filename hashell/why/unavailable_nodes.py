@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing.gaps import find_fencing_gaps_at
 from hashell.model.hints import Remedy
 from hashell.model.operation.unfinished import find_stops_delaying_join
+from hashell.status.dashboard.board_builder import find_maintenance_owner
 from hashell.status.dashboard.notices import describe_pending_node
 from hashell.status.dc_waits import describe_postponement
 from hashell.status.node_health import describe_health, is_banned_by_health
@@ -52,8 +53,10 @@ def node_causes(case: SchedulerDecisions, node: Node, *, with_health: bool = Fal
 
 
 def maintenance(case: SchedulerDecisions, node: Node) -> Cause:
-    id = case.node_pair(node, "maintenance")
-    return _describe(node, "node-maintenance", "is in maintenance", Remedy("node ready", node.name), id)
+    owner = find_maintenance_owner(node)
+    state = "is in maintenance" if owner is node else f"is in maintenance with {owner.name}, which runs its connection"
+    id = case.node_pair(owner, "maintenance")
+    return _describe(node, "node-maintenance", state, Remedy("node ready", owner.name), id)
 
 
 def _describe(node: Node, kind: str, state: str, remedy: str = "", id: str = "") -> Cause:

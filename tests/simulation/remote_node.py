@@ -31,12 +31,19 @@ class RemoteNode:
         self.up = True
         self.started = 0.0  #: when its executor started
         self.active: set[str] = set()  #: from the beginning of a start to the end of a stop
+        self.dead: set[str] = set()  #: the resources that have died here, until their next start, stop or probe
         self.sockets: list[RemoteSocket] = []  #: oldest first
         self.recurring: dict[str, Operation] = {}  #: monitors by resource
         self.shares_network = True  #: only the largest partition reaches it; otherwise all do
         self._hosts: set[int] = set()  #: the connection hosts since the cluster was calm
         self._newest: RemoteSocket | None = None
         self._queue: deque[Operation] = deque()
+
+    @property
+    def host(self) -> str:
+        """The member that runs the connection, or ''. A member that stops in maintenance keeps its resources."""
+        socket = self._newest
+        return socket.node.name if socket and (socket.is_open or socket.is_left_behind) else ""
 
     def is_reachable_from(self, node: Node) -> bool:
         cells = list(self._world.net.cells.values())
@@ -78,6 +85,8 @@ class RemoteNode:
             self._begin(op)
 
     def _begin(self, op: Operation) -> None:
+        if not op.interval_ms:
+            self.dead.discard(op.resource)
         if op.action == "start":
             self.active.add(op.resource)
             self.check_exclusive(op.resource)
@@ -108,6 +117,7 @@ class RemoteNode:
 
     def crash_job(self) -> None:
         self._world.judge.waivers.grant(Check.KEEPS_RUNNING, f"{JOB} has crashed", resources=[JOB])
+        self.dead |= self.active & {JOB}
         self.active.discard(JOB)
         if JOB in self.recurring:
             self._enqueue(self.recurring[JOB])
@@ -126,6 +136,7 @@ class RemoteNode:
         self._world.note(f"power off {self.name}")
         self.up = False
         self.restart_executor()
+        self.dead |= self.active
         self.active.clear()
 
     def boot(self) -> None:

@@ -8,12 +8,20 @@ from lxml import etree
 
 from hashell.client.fencing.history import FencingEvent
 from hashell.model.values.dates import format_local_time, from_epoch
+from hashell.operations.actions import Action
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
+from hashell.status.dashboard.snapshot import snapshot_of
+from hashell.why.detail_report import build_node_details
 from hashell.why.nodes import explain_node, is_node
+from hashell.why.remedies import apply_remedy
 from tests.status.clusters import cluster
 
 WHEN = 1_700_000_000
+STARTED = (
+    '<lrm_rsc_op id="web1_last_0" operation="start" operation_key="web1_start_0" call-id="1" rc-code="0" '
+    'op-status="0" interval="0" transition-key="1:1:0:x" transition-magic="0:0;1:1:0:x"/>'
+)
 
 
 def fenced(state: str, action: str = "reboot") -> FencingEvent:
@@ -63,19 +71,25 @@ def _with_connection(history: str) -> etree._Element:
 
 
 def test_a_remote_node_is_explained_with_its_connection() -> None:
-    started = (
-        '<lrm_rsc_op id="web1_last_0" operation="start" operation_key="web1_start_0" call-id="1" rc-code="0" '
-        'op-status="0" interval="0" transition-key="1:1:0:x" transition-magic="0:0;1:1:0:x"/>'
-    )
-    cib = _with_connection(started)
+    cib = _with_connection(STARTED)
     assert is_node(cib, "web1")
     lines = explain_node(cib, "web1").lines()
     assert lines[0] == "web1 is online and runs nothing."
     assert any(line.startswith("the connection web1 ") and "node1" in line for line in lines)
-    never = started.replace("start", "monitor").replace('rc-code="0"', 'rc-code="7"').replace("1:1:0:x", "1:1:7:x")
+    never = STARTED.replace("start", "monitor").replace('rc-code="0"', 'rc-code="7"').replace("1:1:0:x", "1:1:7:x")
     assert (
         explain_node(_with_connection(never.replace("0:0;", "0:7;")), "web1").lines()[0] == "web1 is not connected yet."
     )
+
+
+def test_remote_node_in_maintenance_with_its_connection_host_names_that_host() -> None:
+    cib = _with_connection(STARTED)
+    etree.SubElement(cib.find("status"), "node_state", id="web1", uname="web1", remote_node="true", in_ccm="true")
+    cib = Action("node-maintenance", "node1").predict(cib)
+    (cause,) = explain_node(cib, "web1").answers[0].causes
+    assert cause.remedy == "node ready node1"
+    assert build_node_details(snapshot_of(cib, when=WHEN), "web1").commands == [cause.remedy]
+    assert not explain_node(apply_remedy(cib, cause.remedy), "web1").answers[0].causes
 
 
 def test_remote_node_that_is_still_connecting_is_shown_as_offline() -> None:

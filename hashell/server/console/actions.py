@@ -140,7 +140,12 @@ _OFFERS: Mapping[str, Offer] = {
     "node-maintenance": Offer(
         "Maintenance", "Put {} in maintenance", _MAINTENANCE, lambda node, board: not node.maintenance
     ),
-    "node-ready": Offer("End maintenance", "End the maintenance of {}", _READY, lambda node, board: node.maintenance),
+    "node-ready": Offer(
+        "End maintenance",
+        "End the maintenance of {}",
+        _READY,
+        lambda node, board: node.maintenance and not node.maintenance_host,
+    ),
     "fence": Offer(
         "Fence",
         "Fence {}",

@@ -65,6 +65,7 @@ class NodeView:
     standby: bool = False  # set even if `state` shows something more urgent
     fail_standby: bool = False  # in standby because of on-fail=standby
     maintenance: bool = False  # set even if `state` shows something more urgent
+    maintenance_host: str = ""  # the member from which this remote or guest node inherits its maintenance
     shutdown: bool = False  # it has requested its shutdown
     health_issues: str = ""  # the health attributes that ban resources from the node
     health_remedy: Remedy = Remedy()  # the command that deletes the worst of them
@@ -74,6 +75,11 @@ class NodeView:
     @property
     def healthy(self) -> bool:
         return self.state == "online"
+
+    @property
+    def maintenance_owner(self) -> str:
+        """The node that `node ready` must name to end this node's maintenance."""
+        return self.maintenance_host or self.name
 
     @property
     def can_start(self) -> bool:

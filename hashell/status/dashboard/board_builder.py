@@ -309,12 +309,23 @@ def node_state(node: Node) -> str:
     return "standby" if node.standby or node.fail_standby else "online"
 
 
+def find_maintenance_owner(node: Node) -> Node:
+    """Return the node that `node ready` must name to end a node's maintenance.
+
+    A remote or guest node is also in maintenance while the member that runs its connection is.
+    """
+    if node.remote is None or is_true(node.attrs.get("maintenance")):
+        return node
+    return next((host for host in node.remote.active_nodes if host.maintenance), node)
+
+
 def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
     kind = "guest" if node.is_guest() else "remote" if node.is_pacemaker_remote() else "member"
     connection = node.remote
     launcher = connection.launcher if connection is not None else None
     host, since = find_connection_attempt(working_set, node)
     ill, cure = describe_health(working_set, node) if is_banned_by_health(working_set, node) else ("", Remedy())
+    owner = find_maintenance_owner(node)
     return NodeView(
         node.name,
         node.id,
@@ -332,6 +343,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         standby=is_true(node.attrs.get("standby")) if node.pending else node.standby or node.fail_standby,
         fail_standby=node.fail_standby,
         maintenance=node.maintenance,
+        maintenance_host="" if owner is node else owner.name,
         shutdown=node.shutdown,
         health_issues=ill,
         health_remedy=cure,

@@ -142,10 +142,12 @@ def _maintenance(board: Board) -> Iterator[Problem]:
             what = "the cluster is in maintenance: nothing is monitored, so the status may be out of date"
             yield Problem(what, Advice("`maintenance off` ends maintenance"), state=MAINTENANCE)
         return
-    resting = [node.name for node in board.nodes if node.state == "maintenance" or node.maintenance]
-    for name in resting:
-        what = f"{name} is in maintenance: its resources are not monitored"
-        yield Problem(what, Advice("`node ready {}` ends maintenance", name), "node", name, name, state=MAINTENANCE)
+    resting = {node.name: node for node in board.nodes if node.state == "maintenance" or node.maintenance}
+    for name, node in resting.items():
+        cause = f" with {node.maintenance_host}, which runs its connection" if node.maintenance_host else ""
+        what = f"{name} is in maintenance{cause}: its resources are not monitored"
+        advice = Advice("`node ready {}` ends maintenance", node.maintenance_owner)
+        yield Problem(what, advice, "node", name, name, state=MAINTENANCE)
     for view in board.find_outermost(lambda each: not each.managed and not each.blocked and not each.orphan):
         if view.maintenance and view.nodes and not set(view.nodes) <= set(resting):
             what = f"{view.id} is in maintenance and not monitored"

@@ -358,15 +358,17 @@ class ClusterActions(MonitorBase):
         if board.maintenance:  # nothing can leave cluster-wide maintenance individually
             self.ask(Action("maintenance-off", ""))
         elif resource is not None and node is None:
-            left = [n.name for n in board.nodes if n.state == "maintenance" and n.name in resource.nodes]
+            left = [n.maintenance_owner for n in board.nodes if n.state == "maintenance" and n.name in resource.nodes]
             if resource.maintenance and left:
                 self.ask(Action("node-ready", left[0]))
             else:
                 self.ask(
                     Action("maintenance-off" if resource.maintenance else "maintenance-on", base_name(resource.id))
                 )
+        elif node is not None and node.state == "maintenance":
+            self.ask(Action("node-ready", node.maintenance_owner))
         elif node is not None:
-            self.ask(Action("node-ready" if node.state == "maintenance" else "node-maintenance", node.name))
+            self.ask(Action("node-maintenance", node.name))
         else:
             self.ask(Action("maintenance-on", ""))
 

@@ -50,6 +50,15 @@ def test_a_remedy_becomes_a_button_only_if_the_button_does_the_same():
         assert find_action(Remedy(command)) is None
 
 
+def test_inherited_maintenance_is_ended_on_the_connection_host():
+    host = NodeView("n1", "1", "maintenance", maintenance=True)
+    remote = NodeView("far", "far", "maintenance", kind="remote", maintenance=True, maintenance_host="n1")
+    board = Board(dc="n1", have_quorum=True, nodes=(host, remote))
+    menus = Menus(board)
+    assert [menus.find_action(notice.remedy)["target"] for notice in notices_of(board)] == ["n1", "n1"]
+    assert "node-ready" in menus.list_for_node(host) and "node-ready" not in menus.list_for_node(remote)
+
+
 def test_node_name_with_a_space_and_a_quote_reaches_every_front_end():
     name = "bob's node"
     board = Board(dc="n1", have_quorum=True, nodes=(NodeView(name, "1", "standby", standby=True),))

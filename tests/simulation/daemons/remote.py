@@ -27,7 +27,7 @@ class RemoteSocket:
         assert process.world.remote is not None
         self._process, self.node, self._remote = process, process.node, process.world.remote
         self._number = asked.number
-        self._is_closed = self._is_accepted = False
+        self._is_closed = self._is_accepted = self._was_open_at_exit = False
         self._segments: deque[Action] = deque()
         self._transmit(self._connect)
         self.node.after(asked.seconds, self._time_out_connect)
@@ -35,6 +35,11 @@ class RemoteSocket:
     @property
     def is_open(self) -> bool:
         return self._process.alive and not self._is_closed
+
+    @property
+    def is_left_behind(self) -> bool:
+        """Whether its node is down after an orderly stop that did not stop the connection."""
+        return self._was_open_at_exit and not self.node.up and self.node.has_completed_stop
 
     def _connect(self) -> None:
         if self.is_open:
@@ -57,6 +62,7 @@ class RemoteSocket:
     def close(self) -> None:
         if not self._is_closed:
             self._is_closed = True
+            self._was_open_at_exit = not self._process.alive
             self._send(lambda: self._remote.disconnect(self))
 
     def reply(self, event: Event) -> None:

@@ -100,6 +100,24 @@ def test_maintenance(begin):
     assert incident.read_status() == []
 
 
+def test_remote_node_in_maintenance_with_its_connection_host(begin):
+    incident = begin(layout=WITH_REMOTE)
+    remote = incident.cluster.remote
+    incident.run(f"node maintenance {remote.host}")
+    remote.crash_job()
+    incident.follow(f"{REMOTE} is in maintenance", f"node ready {remote.host}", interrupts={"job"}, causes="job")
+    assert incident.cluster.holders("job") == [REMOTE]
+
+
+def test_remote_node_in_its_own_maintenance_and_that_of_its_connection_host(begin):
+    incident = begin(layout=WITH_REMOTE)
+    host = incident.cluster.remote.host
+    incident.run(f"node maintenance {REMOTE}", f"node maintenance {host}")
+    incident.follow(f"{REMOTE} is in maintenance:", f"node ready {REMOTE}")
+    incident.follow(f"{REMOTE} is in maintenance", f"node ready {host}")
+    assert incident.read_status() == []
+
+
 @follows("notices._standby: node online")
 def test_standby(begin):
     incident = begin()

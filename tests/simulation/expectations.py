@@ -54,6 +54,8 @@ def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str)
     former = {node for node, resource in cluster.judge.instances if resource in related}
     if former.intersection(intent.list_nodes_in(cib, "maintenance")):
         return "its node is in maintenance"
+    if cluster.remote and name in cluster.remote.dead and _is_remote_in_maintenance(cluster, cib):
+        return "it has died on a remote node whose connection host is in maintenance"
     running = [node.name for node in nodes if node.up]
     if "shutdown-lock" in options and former.difference(running) & cluster.judge.shut_down:
         return "shutdown-lock keeps it for its node"
@@ -70,6 +72,15 @@ def explain_outage(cluster: Cluster, site: Site, cib: etree._Element, name: str)
         return "the available replicas cannot know that they have every write" * _lacks_voters(cluster, available)
     is_refused = cluster.settings.replication == "drbd" and not any(n.machine.replica.is_eligible for n in complete)
     return "DRBD does not promote this disk without its peer" if is_refused and len(available) == 1 else ""
+
+
+def _is_remote_in_maintenance(cluster: Cluster, cib: etree._Element) -> bool:
+    """Return whether the member that holds the remote node's connection is in a maintenance that was ordered.
+
+    As in Pacemaker, the connection is then unmanaged, which puts the remote node in maintenance too.
+    """
+    host = cluster.remote.host
+    return host in cluster.judge.ordered_maintenance and host in intent.list_nodes_in(cib, "maintenance")
 
 
 def _count_copies(cluster: Cluster) -> int:

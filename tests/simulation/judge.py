@@ -55,6 +55,7 @@ class Judge:
         self.hit: set[int] = set()  #: the hosts that have failed, stopped or had network trouble since all was calm
         self.at_risk: set[int] = set()  #: those, or all hosts if the rest are no majority
         self.shut_down: set[str] = set()  #: the nodes that were told to stop since all was calm
+        self.ordered_maintenance: set[str] = set()  #: the nodes that a `node maintenance` command has ever named
         self.instances: set[tuple[str, str]] = set()  #: each node and resource that was active since all was calm
         self.overlaps: set[tuple[str, str, str]] = set()  #: each resource, and two nodes on which it was active at once
         self.disruptions: list[Disruption] = []  #: since all was calm

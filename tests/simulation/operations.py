@@ -206,6 +206,8 @@ class Operator:
             self.announced.add(Disruption("fence", "", victim.name))
             if action.verb == "confirm":
                 victim.power_off()
+        if action.verb == "node-maintenance":
+            cluster.judge.ordered_maintenance.add(action.subject)
         edit: Edit = action.edit
         if action.verb == "restart":
             stop = Action("stop", action.subject).edit

@@ -44,7 +44,7 @@
 #define LEADS_TO(a, b) (((a) & ~(b)) == 0)
 #define LOWEST(l) ((l) & -(l))
 
-mtype = { idle, fetching, elected, clearing, repairing, leading };
+mtype = { idle, fetching, succeeding, elected, clearing, repairing, leading };
 
 /* The committed record. The candidate stands for its ballot's token. */
 byte primary = 0, standbys = ALL - 1, copies = COPIES, timeline = 1, candidate = NOBODY;
@@ -55,8 +55,13 @@ byte rule[NODES];              /* synchronous_standby_names */
 
 mtype phase[NODES];
 byte plan[NODES];  /* the rule of a promotion, or the source of a repair */
-byte won[NODES];   /* the timeline for which it was elected */
+byte won[NODES];   /* the timeline for which it was elected, or that it takes over */
 short goal[NODES];
+
+/* By timeline, the final position that its primary has published, and that node. The node never withdraws it here,
+ * because a peer may read an outdated standing at any later time. No switchover follows the last timeline. */
+short final[LAST_TIMELINE];
+byte finisher[LAST_TIMELINE];
 
 /* The properties follow one write, which may be any. With OTHER_WRITE, another can precede or follow it. */
 short watched;
@@ -87,6 +92,32 @@ hidden short best;
 #define OWNS_BALLOT true
 #else
 #define OWNS_BALLOT (candidate == n)
+#endif
+
+/* The code compares the whole record. Here the standbys may have changed, so an outdated view of them is covered. */
+#ifdef WITHOUT_CONDITIONAL_TAKEOVER
+#define IS_UNCHANGED(m) true
+#else
+#define IS_UNCHANGED(m) (candidate == NOBODY && timeline == won[m])
+#endif
+
+#ifdef WITHOUT_FINAL_TIMELINE
+#define IS_FINAL(t) (final[t] && finisher[t] == primary)
+#else
+#define IS_FINAL(t) (final[t] && finisher[t] == primary && (t) == timeline)
+#endif
+
+/* No candidate accepts a final position after a ballot or a new timeline. Forgetting it only shortens the search. */
+#if defined(OLD_STANDINGS) || defined(WITHOUT_FINAL_TIMELINE)
+#define IS_REMEMBERED(t) true
+#else
+#define IS_REMEMBERED(t) (candidate == NOBODY && (t) == timeline)
+#endif
+
+#ifdef WITHOUT_FINAL_LOG
+#define HAS_LOG(t) true
+#else
+#define HAS_LOG(t) (wal[n] >= final[t])
 #endif
 
 #ifdef WITHOUT_ATTACH_BARRIER
@@ -147,7 +178,7 @@ inline confirm() {
     confirmers = (writer == NOBODY -> 0 : confirmers | EACH(CONFIRMS))
 }
 
-/* A crash, a demotion or a failed action enables nothing by itself, so it is part of the node's next step. */
+/* A crash, a failed action or an urgent demotion enables nothing by itself, so it is part of the node's next step. */
 inline become_standby(m) {
     phase[m] = idle; plan[m] = 0; won[m] = 0; goal[m] = 0; rule[m] = 0
 }
@@ -156,6 +187,20 @@ inline append() {
     best = FIRST(TIMELINE(wal[n])) << 1;
     best = (wal[n] & best -> best << 1 : best);
     wal[n] = wal[n] | best
+}
+
+/* The record never returns to an earlier timeline or to the time before a ballot, so these takeovers must fail. */
+inline expire_takeovers() {
+    for (i : 0 .. NODES - 1) {
+        if
+        :: phase[i] == succeeding && !IS_UNCHANGED(i) -> become_standby(i)
+        :: else
+        fi
+    }
+    for (i : 1 .. LAST_TIMELINE - 1) {
+        final[i] = (IS_REMEMBERED(i) -> final[i] : 0); finisher[i] = (final[i] -> finisher[i] : 0)
+    }
+    skip
 }
 
 inline count_votes() {
@@ -184,7 +229,19 @@ inline count_votes() {
 #ifdef WITHOUT_BALLOT_RECHECK
     late_source = source[n];
 #endif
-    confirm()
+    expire_takeovers(); confirm()
+}
+
+inline record_winner() {
+    printf("node %d records itself for timeline %d\n", n, timeline);
+    copies = MIN(copies, COPIES_OF(plan[n]));
+#ifdef WITHOUT_FORMER_MEMBERS
+    standbys = (copies -> plan[n] : 0);
+#else
+    standbys = (copies -> MEMBERS & ~BIT(n) : 0);
+#endif
+    primary = n; candidate = NOBODY; won[n] = timeline; goal[n] = 0; phase[n] = elected;
+    expire_takeovers()
 }
 
 inline choose_node() {
@@ -286,14 +343,36 @@ end:
 #else
         timeline++;
 #endif
-        printf("node %d records itself for timeline %d\n", n, timeline);
-        copies = MIN(copies, COPIES_OF(plan[n]));
-#ifdef WITHOUT_FORMER_MEMBERS
-        standbys = (copies -> plan[n] : 0);
-#else
-        standbys = (copies -> MEMBERS & ~BIT(n) : 0);
+        record_winner() }
+
+    /* Instance.demote and _publish_final. The node may then crash, restart, vote or be elected, like any standby. */
+    :: d_step { IS_PRIMARY(n) && MAY_RESTART(n) && wal[n] < FIRST(LAST_TIMELINE) && IS_REMEMBERED(TIMELINE(wal[n])) ->
+        printf("node %d stops cleanly, and publishes its final position\n", n);
+        final[TIMELINE(wal[n])] = wal[n]; finisher[TIMELINE(wal[n])] = n;
+#ifndef WITHOUT_FINAL_DEMOTION
+        become_standby(n)
 #endif
-        primary = n; candidate = NOBODY; won[n] = timeline; goal[n] = 0; phase[n] = elected }
+    }
+
+    /* Instance._take_over. An attempt that fails only detaches. The other standbys keep their source. */
+    :: atomic { CAN_VOTE(n) && standbys & BIT(n) && timeline < LAST_TIMELINE && HAS_LEAD && source[n] == primary ->
+        select(pick : 1 .. LAST_TIMELINE - 1);
+        d_step {
+            if
+            :: IS_FINAL(pick) && HAS_LOG(pick) ->
+                printf("node %d accepts the final position of timeline %d, and skips the ballot\n", n, pick);
+#ifndef WITHOUT_TAKEOVER_DETACHING
+                source[n] = NOBODY;
+#endif
+                become_standby(n); won[n] = timeline; phase[n] = succeeding
+            :: else
+            fi;
+            pick = 0 } }
+    /* Its rule comes from standings that may be outdated, so it may name any members. */
+    :: atomic { phase[n] == succeeding && IS_UNCHANGED(n) ->
+        select(pick : 0 .. ALL);
+        d_step { plan[n] = pick & MEMBERS & ~BIT(n); timeline = won[n] + 1; record_winner(); pick = 0 } }
+
     :: d_step { phase[n] == elected ->
         /* PostgreSQL takes a timeline after all that it knows. */
         won[n] = (TIMELINE(wal[n]) < won[n] -> won[n] : TIMELINE(wal[n]) + 1);
@@ -301,7 +380,7 @@ end:
         for (i : 0 .. NODES - 1) { assert(!(wal[i] & FIRST(won[n]))) }
         wal[n] = wal[n] | FIRST(won[n]); source[n] = NOBODY; rule[n] = plan[n]; goal[n] = wal[n] & watched;
         plan[n] = 0; won[n] = 0; phase[n] = leading }
-#ifdef WITHOUT_FETCH_END
+#if defined(WITHOUT_FETCH_END) || defined(WITHOUT_TAKEOVER_DETACHING)
     /* Instance._serve_standbys. With the rule, no primary is ahead of the record. */
     :: d_step { phase[n] == leading && timeline < TIMELINE(wal[n]) ->
         printf("node %d replaces the record, whose timeline is lower than its own\n", n);

@@ -24,7 +24,7 @@ READERS = {
         "history/archives.py": 4, "history/collector.py": 2, "history/report_layout.py": 1,
     },
     "input from the calling agent or daemon": {
-        "agenttools/attrd_updater.py": 1, "agenttools/fence_lease.py": 1,
+        "agenttools/attrd_updater.py": 1, "agenttools/fence_lease.py": 1, "workloads/paf/failed_stop.py": 1,
     },
     "files that ship with hashell": {
         "buildinfo.py": 1, "demo.py": 3, "deploy/host_setup/system.py": 8, "health/prober.py": 1,
@@ -33,7 +33,7 @@ READERS = {
     "files of the kernel, the distribution or another program": {
         "agenttools/drbd_fence_peer.py": 1, "agenttools/drbd_state.py": 1, "cli.py": 1, "client/user_identity.py": 3,
         "client/voters.py": 1, "deploy/corosync/conf_updates.py": 1, "deploy/host_setup/addresses.py": 1,
-        "deploy/host_setup/packages.py": 2, "workloads/paf/instance.py": 2, "system/distribution.py": 1,
+        "deploy/host_setup/packages.py": 2, "workloads/paf/instance.py": 3, "system/distribution.py": 1,
         "health/probe_script.py": 2, "ra/exec_errors.py": 1, "ra/lsb.py": 1, "ra/replication_links.py": 2,
         "ra/systemd.py": 1, "ra/systemd_agent_stops.py": 2, "ra/virtual_ip/actions.py": 1,
         "shell/commands/cluster/crash_testing.py": 1, "shell/commands/cluster/install_tools.py": 1,

@@ -16,6 +16,7 @@ from hashell.model.operation.digest import operation_digest
 from hashell.model.replica_state import FINAL_PREFIX
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.model.values.scalars import integer_of
+from hashell.model.workloads.holds import is_hold
 
 NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 # Replaces the DC's UUID in the transition keys of operations from a precomputed failover plan.
@@ -123,11 +124,12 @@ def _recorded_action(op: Operation) -> str:
 def _result_attributes(op: Operation, node: str) -> dict[str, str]:
     result = op.result
     transition_key = op.transition_key or f"{op.call_id}:-1:{op.target_rc}:{NO_UUID}"
+    keeps_reason = op.failed or result.reason.startswith(FINAL_PREFIX) or is_hold(result.reason)
     values = {
         "crm_feature_set": op.parameters.get("crm_feature_set", FEATURE_SET),
         "transition-key": transition_key,
         "transition-magic": f"{int(result.status)}:{int(result.rc)};{transition_key}",
-        "exit-reason": result.reason if op.failed or result.reason.startswith(FINAL_PREFIX) else "",
+        "exit-reason": result.reason if keeps_reason else "",
         "on_node": node,
         "call-id": str(op.call_id),
         "rc-code": str(int(result.rc)),

@@ -13,11 +13,12 @@ _HOLD_REASON = "is forbidden for PostgreSQL 12 and above"
 PRIMARY_SCORE = "1001"
 _LOSER_SCORE = "1"
 _RESULTS = "status/node_state[@uname=$node]/lrm/*/lrm_resource[@id=$resource]/lrm_rsc_op[@op-status!='-1']"
+_HOLDS = f"{_RESULTS}[contains(@exit-reason, '{_HOLD_REASON}')]"
 _SCORED = "configuration/nodes/node[@uname=$node]/instance_attributes/nvpair[@name=$name][@value=$score]"
 
 
 def is_hold(reason: str) -> bool:
-    """Return whether a probe's exit reason is that of a held instance."""
+    """Return whether an exit reason is that of a held instance."""
     return _HOLD_REASON in reason
 
 
@@ -26,8 +27,13 @@ def is_probed(cib: etree._Element, resource: str, node: str) -> bool:
 
 
 def is_held(cib: etree._Element, resource: str, node: str) -> bool:
-    """Return whether a probe has found the instance on a node held."""
-    return bool(cib.xpath(f"{_RESULTS}[contains(@exit-reason, '{_HOLD_REASON}')]", node=node, resource=resource))
+    """Return whether an action has found the instance on a node held."""
+    return bool(cib.xpath(_HOLDS, node=node, resource=resource))
+
+
+def needs_probe(cib: etree._Element, resource: str, node: str) -> bool:
+    """Return whether a stop or a start has found the hold. Only a probe bans the instance without a further stop."""
+    return bool(cib.xpath(f"{_HOLDS}[@operation!='monitor']", node=node, resource=resource))
 
 
 def find_last_primary(cib: etree._Element, resource: str) -> str:

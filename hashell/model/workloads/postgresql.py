@@ -235,7 +235,7 @@ def _check_synchrony(row: dict[str, Any], params: Mapping[str, str], node: str, 
 
 
 _SERVER = Profile("postgresql", ("postgresql",), port="5432", programs=("postgres", "postmaster", "postgresql"))
-PAF = _SERVER._replace(holds_crashed_instances=True, query=query_paf)
+PAF = _SERVER._replace(holds_crashed_instances=True, hold_module="hashell.workloads.paf.failed_stop", query=query_paf)
 PGSQL = _SERVER._replace(
     address_parameter="master_ip", nodes_parameter="node_list", records_status=True,
     query=query_pgsql, final_query=query_stopped,

@@ -33,6 +33,7 @@ class Profile(NamedTuple):
     records_status: bool = False  #: it records which standby is current; that can score below 0 until it is elected
     elects_primary: bool = False  #: it scores only an election's winner, once the primary is gone, whatever the list
     holds_crashed_instances: bool = False  #: `resource guard` keeps them out of the agent's election; see `holds`
+    hold_module: str = ""  #: the program that can hold such an instance after a failed stop, which then succeeds
     keeps_election: bool = False  #: the agent keeps its own list in `model/election.py`'s record, and heals itself
     open_prefixes: tuple[str, ...] = ()  #: any parameter that begins with one of these is valid, and reloadable
     #: For the name and value of such a parameter: a clause that says why it is unusable and a remedy, or None.

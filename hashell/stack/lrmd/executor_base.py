@@ -22,6 +22,7 @@ from hashell.stack.daemon_base import Daemon
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.lrmd.effects import RunAlert
 from hashell.stack.lrmd.failure_watch import FailureWatch
+from hashell.stack.lrmd.held_stops import run_or_hold
 from hashell.stack.lrmd.replica_watch import ReplicaWatch
 from hashell.stack.lrmd.running_agents import AgentRuns
 from hashell.stack.lrmd.state_machine import Executor
@@ -47,7 +48,8 @@ class ExecutorBase(Daemon[Executor]):
         self._registry = AgentRegistry(classes, secrets_folder(settings.state_dir))
         watch = self.own(FailureWatch(settings, self._registry, self._suspect_failure))
         self.replicas = self.own(ReplicaWatch(settings, lambda id: self.core is not None and id in self.core.resources))
-        run_job = partial(self.replicas.run, run_agent=self._registry.run)
+        run_agent = self._registry.run if settings.embedded else partial(run_or_hold, run_agent=self._registry.run)
+        run_job = partial(self.replicas.run, run_agent=run_agent)
         self._runs = self.own(AgentRuns(settings, self._registry, watch, run_job, self._finished))
         self.serve("lrmd", gate=Gate("lrmd"))
         self.actions |= {

@@ -24,7 +24,7 @@ _WATCHER = "hashell-guard.service"
 #: The limit for a standby's start, and for its stop. The recipe's TimeoutStartSec must cover both and the wait.
 _RECOVERY_SECONDS = 1500
 _CLEAN = ("shut down", "shut down in recovery")
-#: The free space that a standby needs to return. With less, it would soon crash again, and have its node fenced again.
+#: The free space that a standby needs to return. With less, it would soon crash again.
 _FREE_MIB = 64
 #: The server's messages that prove its data damaged or diverged. Any other failure may be the host's.
 _DAMAGE = re.compile(
@@ -48,7 +48,7 @@ def guard_instance(
     """
     if may_hold and instance.is_held():
         return
-    if not _has_crashed(instance):
+    if not has_crashed(instance):
         instance.release()
         return
     conninfo = instance.read_conninfo()
@@ -64,7 +64,7 @@ def guard_instance(
             "if all nodes were down, start and stop PostgreSQL by hand on each, then run `cluster start --all`",
             reason="resource-not-running",
         )
-    if not _has_crashed(instance):  # an administrator has recovered it meanwhile
+    if not has_crashed(instance):  # an administrator has recovered it meanwhile
         instance.release()
     elif obstacle:
         mark_changed(progress)
@@ -127,7 +127,7 @@ def start_watcher() -> None:
     raise failed(f"cannot start {_WATCHER}: {describe_error(result)}", "repeat the command", reason="program-failed")
 
 
-def _has_crashed(instance: Instance) -> bool:
+def has_crashed(instance: Instance) -> bool:
     """Return whether the server has ended without a shutdown. A base backup that never ran has not."""
     if not instance.control_file.exists() or (instance.datadir / "backup_label").exists():
         return False
@@ -149,7 +149,7 @@ def _recover(instance: Instance) -> str:
     PAF can do that only if the instance is to restart at once. A primary runs in single-user mode, so that it accepts
     no connection.
     """
-    if not _has_crashed(instance):
+    if not has_crashed(instance):
         return "the server is running" if instance.is_running() else ""
     if instance.was_primary():
         options = shlex.split(instance.start_options)

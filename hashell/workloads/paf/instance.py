@@ -11,6 +11,7 @@ import shutil
 import stat
 import subprocess
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -82,6 +83,15 @@ class Instance:
             return self.datadir.samefile(f"/proc/{abs(pid)}/cwd")  # negative in single-user mode
         except (FileNotFoundError, ProcessLookupError, ValueError):
             return False
+
+    def has_processes(self) -> bool:
+        """Return whether any of PostgreSQL's processes works in the data directory, even without its postmaster."""
+        for process in Path("/proc").glob("[0-9]*"):
+            with suppress(FileNotFoundError, ProcessLookupError):
+                is_server = (process / "comm").read_bytes().startswith((b"postgres", b"postmaster"))
+                if is_server and self.datadir.samefile(process / "cwd"):
+                    return True
+        return self.is_running()
 
     def require_stopped(self) -> None:
         """Raise HashellError if the server is running."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from lxml import etree
@@ -11,10 +12,14 @@ from lxml import etree
 from hashell.grammar.editable_cib import Cib
 from hashell.model.cib.feature_set import VERSION_ATTRIBUTE
 from hashell.model.diagnostics import HashellError
+from hashell.model.operation import Operation, OperationResult
+from hashell.model.operation.history import AgentTraits, record
 from hashell.model.release import VERSION
 from hashell.model.replica_list import DC_VERSION, PREFIX, build_section, read_lists
+from hashell.model.result_codes import ExecStatus
 from hashell.model.values.dates import from_epoch
 from hashell.operations.forced_promotion import force_promotion
+from hashell.shell.commands.resource import rebuild
 from hashell.shell.commands.resource.rebuild import _claim_promotion
 from hashell.stack.pengine import Role, WorkingSet, find_resource, schedule
 from hashell.status.dashboard.board_builder import build_board
@@ -89,6 +94,44 @@ def test_held_former_primary_does_not_delay_the_last_one(build):
 
 def test_held_standby_that_is_not_listed_yet_may_have_commits(build):
     assert find_promoted(build("down held standby", "node1 node3")) == []
+
+
+def record_held_stop(cib: etree._Element, node: str) -> None:
+    """Replace a node's history with the controller's entry for a stop that has ended in a hold."""
+    stop = Operation("db-server", "stop", call_id=9, result=OperationResult(0, ExecStatus.DONE, REASON))
+    (history,) = cib.xpath("//node_state[@uname=$node]//lrm_resource[starts-with(@id, 'db-server')]", node=node)
+    history[:] = record(stop, node, "test", AgentTraits())
+
+
+def test_hold_counts_as_soon_as_a_stop_has_reported_it(build):
+    cib = build("down stopped standby", "node1 node3")
+    assert find_promoted(cib) == ["node3"]
+    record_held_stop(cib, "node2")
+    assert find_promoted(cib) == []
+
+
+@pytest.mark.parametrize(
+    ("is_probed", "is_idle", "has_primary", "steps"),
+    [
+        (False, True, True, ["refresh"]),
+        (False, False, True, []),
+        (False, True, False, []),
+        (True, True, True, ["release"]),
+    ],
+)
+def test_watcher_recovers_a_standby_only_after_a_probe(build, monkeypatch, is_probed, is_idle, has_primary, steps):
+    cib = build("primary held standby", "node1 node3")
+    if not is_probed:
+        record_held_stop(cib, "node2")
+    session, instance, taken = Mock(), Mock(id="db-server"), []
+    session.cib.return_value = Cib(cib)
+    session.connection.run.return_value = is_idle
+    instance.is_running.return_value = False
+    instance.check_primary.return_value = "" if has_primary else "no answer"
+    monkeypatch.setattr(rebuild, "run_actions", lambda *_: taken.append("refresh"))
+    monkeypatch.setattr(rebuild, "release_beside_primary", lambda *_: taken.append("release") or True)
+    assert rebuild._review_hold(session, instance, "node2")
+    assert taken == steps
 
 
 def test_former_primary_is_not_promoted_right_after_a_switchover(build):

@@ -21,7 +21,7 @@ from hashell.model.data_records import find_electing
 from hashell.model.hazards import Hazard
 from hashell.model.replica_list import PREFIX, read_lists, split_nodes
 from hashell.model.values.ids import base_name
-from hashell.model.workloads.holds import is_held
+from hashell.model.workloads.holds import is_held, needs_probe
 from hashell.operations.actions import Action
 from hashell.operations.commit import commit_edit
 from hashell.operations.server_orders import rebuild_standby
@@ -69,12 +69,15 @@ def guard(session: Session, words: Arguments) -> None:
 
 def _review_hold(session: Session, instance: Instance, node: str) -> bool:
     """Take the next step towards the end of an instance's hold, and return whether another may follow."""
-    if not is_held(session.cib().root, instance.id, node):
+    cib = session.cib()
+    if not is_held(cib.root, instance.id, node):
         return instance.is_held()  # an earlier release could be followed by the result of a probe in progress
     if not instance.is_held():
         run_actions(session, Action("refresh", instance.id, node))
     elif instance.is_running():
         pass  # an administrator has started it
+    elif needs_probe(cib.root, instance.id, node):
+        _probe_hold(session, instance, node)
     elif not instance.check_primary(instance.read_conninfo()):
         if not release_beside_primary(session.tell, instance):
             time.sleep(_RETRY_SECONDS)
@@ -86,6 +89,17 @@ def _review_hold(session: Session, instance: Instance, node: str) -> bool:
         if _is_to_be_promoted(cib, instance, node) and read_lists(cib.root)[instance.id] == node:
             release_for_promotion(session.tell, instance)
     return True
+
+
+def _probe_hold(session: Session, instance: Instance, node: str) -> None:
+    """Have a probe ban a held instance, because a stop during its recovery would fail.
+
+    The refresh waits for any stop in progress. It hides the hold until the probe, which must not free a promotion.
+    """
+    if not session.connection.run(session.cluster().wait_idle(30)):
+        return
+    if not instance.check_primary(instance.read_conninfo()) or _is_to_be_promoted(session.cib(), instance, node):
+        run_actions(session, Action("refresh", instance.id, node))
 
 
 def _is_to_be_promoted(cib: Cib, instance: Instance, node: str) -> bool:

@@ -19,9 +19,11 @@ from hashell.ra.virtual_ip.address_guard import ORDERED_AT, SILENCED, AddressGua
 from hashell.ra.virtual_ip.interface_selection import best_routes
 from hashell.ra.virtual_ip.kernel_calls import KernelCalls
 from hashell.ra.virtual_ip.netlink import Address, Netlink, Route
+from hashell.ra.virtual_ip.relay import SynRelay
 
 _STANDS_IN_FOR = "IPaddr2"
 _PROVIDERS = ("heartbeat", "hashell")
+_RELAY = "CRM_meta_relay_connections"
 
 
 class AddressDispatcher:
@@ -31,8 +33,12 @@ class AddressDispatcher:
         self._guard = guard
         self._calls = KernelCalls()
         self._actions = AddressActions(self._calls)
+        self._relays: set[asyncio.Task[None]] = set()
 
     async def close(self) -> None:
+        for relay in self._relays:
+            relay.cancel()
+        await asyncio.gather(*self._relays, return_exceptions=True)
         self._actions.close()
         self._calls.close()
 
@@ -48,6 +54,8 @@ class AddressDispatcher:
         about = find_target(job)
         if about is None:
             return await agent(job)
+        if job.action == "stop" and is_true(job.params.get(_RELAY)) and about.address.version == 4:
+            self._begin_relay(about.address)
         result = None
         try:
             async with asyncio.timeout(job.timeout or None):
@@ -78,6 +86,12 @@ class AddressDispatcher:
                 return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, SILENCED)
             await self._notify_guard(job, about)
         return result
+
+    def _begin_relay(self, address: Address) -> None:
+        with suppress(OSError):  # the clients then retry by themselves
+            relay = asyncio.create_task(SynRelay(address.packed).run())
+            self._relays.add(relay)
+            relay.add_done_callback(self._relays.discard)
 
     async def _notify_guard(self, job: AgentJob, about: Target) -> None:
         """After a successful stop or monitor, update the list of virtual IPs that the fencing lease protects.

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import ctypes
 import errno
 import socket
 import struct
 from contextlib import suppress
 
 from hashell.stack.tickle.messages import Address, Connection
+from hashell.system import socket_filter as bpf
 
-_SO_ATTACH_FILTER, _SO_RCVBUFFORCE, _SO_MEMINFO = 26, 33, 55
+_SO_RCVBUFFORCE, _SO_MEMINFO = 33, 55
 _MEMORY_INFO = struct.Struct("=32xI")  # ends with the number of dropped packets
 _RECEIVE_BUFFER = 4 << 20
 _LONGEST_HEADERS = 64  # an IPv4 header with options, and the ports
-_FLAGS_OFFSET, _SYN, _WHOLE_PACKET = 13, 0x02, 0xFFFFFFFF
-# Classic BPF: the operation, the jumps on a match and otherwise, and the operand.
-_INSTRUCTION = struct.Struct("=HBBI")
-_LOAD_HEADER_LENGTH, _LOAD_ZERO, _LOAD_BYTE, _TEST_BITS, _RETURN = 0xB1, 0x01, 0x50, 0x45, 0x06
+_FLAGS_OFFSET, _SYN = 13, 0x02
 
 
 class HandshakeWatcher:
@@ -65,12 +62,10 @@ class HandshakeWatcher:
     def _attach_filter(self) -> None:
         """Have the kernel discard all other segments. Only an IPv4 socket sees the IP header."""
         instructions = (
-            (_LOAD_HEADER_LENGTH if self._is_ipv4 else _LOAD_ZERO, 0, 0, 0),
-            (_LOAD_BYTE, 0, 0, _FLAGS_OFFSET),
-            (_TEST_BITS, 0, 1, _SYN),
-            (_RETURN, 0, 0, _WHOLE_PACKET),
-            (_RETURN, 0, 0, 0),
+            (bpf.LOAD_HEADER_LENGTH if self._is_ipv4 else bpf.LOAD_ZERO, 0, 0, 0),
+            (bpf.LOAD_BYTE, 0, 0, _FLAGS_OFFSET),
+            (bpf.TEST_BITS, 0, 1, _SYN),
+            bpf.ACCEPT,
+            bpf.DISCARD,
         )
-        program = ctypes.create_string_buffer(b"".join(_INSTRUCTION.pack(*each) for each in instructions))
-        reference = struct.pack("HP", len(instructions), ctypes.addressof(program))
-        self._socket.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_FILTER, reference)
+        bpf.attach_filter(self._socket, instructions)

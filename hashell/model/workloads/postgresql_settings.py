@@ -34,6 +34,7 @@ MANAGED = (
 _PLACES = "port|unix_socket_directories|data_directory|(config|hba|ident|external_pid)_file|include(_dir|_if_exists)?"
 DEFAULTS = {
     "listen_addresses": "*",
+    "recovery_init_sync_method": "syncfs",  # after a crash, an fsync of each file takes seconds
     "wal_keep_size": "256MB",  # a rewind reads back to the last checkpoint before the fork
     "wal_receiver_timeout": "15s",
     "wal_retrieve_retry_interval": "500ms",

@@ -107,7 +107,7 @@ class Cluster(Protocol):
     def inform(self, text: str) -> None: ...
 
     async def wait(self, seconds: float) -> None:
-        """Sleep, or less if the CIB changes."""
+        """Sleep, or less if the view changes. A peer's standing counts only shortly after a change of the record."""
 
     async def read(self) -> View: ...
 

@@ -23,15 +23,18 @@ _POLL = 0.003
 _SENDER_SECONDS, _ARCHIVER_SECONDS = 0.5, 10.0
 #: A killed process may have to finish a long write. The action's own timeout usually ends that wait first.
 _QUIT_SECONDS, _KILL_SECONDS = 2.0, 120.0
+# A switchover waits for this, so it uses the shell's own commands where it can.
 _INSPECT = f"""
 cd "$0" 2>/dev/null || {{ test ! -e "$0"; exit; }}
-echo "path: $(pwd -P)"
-echo "pid: $(head -n 1 postmaster.pid 2>/dev/null)"
-echo "free: $(df -k --output=avail pg_wal/ | tail -n 1)"
+printf 'path: '; pwd -P
+pid= status= options=
+{{ read -r pid && for _ in 2 3 4 5 6 7 8; do read -r status || status=; done; }} 2>/dev/null <postmaster.pid || true
+echo "pid: $pid"; echo "status: $status"
 for name in standby.signal recovery.signal backup_label; do test ! -e $name || echo "$name: yes"; done
-echo "status: $(sed -n 8p postmaster.pid 2>/dev/null)"
-test ! -s postmaster.opts || grep -qF -e --config_file= postmaster.opts || echo "has run elsewhere: yes"
-! grep -qsx 'LABEL: {COPY_LABEL}' backup_label || echo "is a copy: yes"
+test ! -s postmaster.opts || read -r options <postmaster.opts || options=${{options:-unreadable}}
+case $options in '' | *--config_file=*) ;; *) echo "has run elsewhere: yes" ;; esac
+test ! -e backup_label || ! grep -qsx 'LABEL: {COPY_LABEL}' backup_label || echo "is a copy: yes"
+echo "free: $(stat -fc '%a %S' pg_wal/)"
 pg_controldata . || true
 """
 _STRIP = f"""

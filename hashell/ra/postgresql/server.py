@@ -32,6 +32,8 @@ STOP_SECONDS, _CHECKPOINT_SECONDS = 1200.0, 1.0
 _STALL_SECONDS, _STALL_LOOKS = 30.0, 5
 #: Seconds after which a setting that differs from the agent's file has been overridden.
 _RELOAD_SECONDS = 1.0
+#: Seconds for which a cleanly stopped primary is not inspected again.
+_SWITCHOVER_SECONDS = 2.0
 _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
   CASE WHEN standby THEN pg_is_wal_replay_paused() END AS is_paused,
   CASE WHEN standby THEN pg_last_wal_receive_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0' AS flushed,
@@ -53,15 +55,15 @@ _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
 # Recycled segments have names in the future, so the lowest name is the oldest.
 _LOG = """SELECT json_build_array((SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'),
   (pg_control_checkpoint()).timeline_id)"""
-# The standbys get up to a second for the rest of the segment, while clients are still served.
-_SWITCH_SEGMENT = f"""DO $$ DECLARE goal pg_lsn; BEGIN
-PERFORM pg_switch_wal();
+# The standbys get up to a second to finish the segment and create the next one, while clients are still served.
+_SWITCH_SEGMENT = f"""SELECT pg_switch_wal(); SELECT pg_logical_emit_message(true, 'hashell', '');
+DO $$ DECLARE goal pg_lsn; BEGIN
 goal := pg_current_wal_flush_lsn();
 FOR attempt IN 1..100 LOOP
   EXIT WHEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid
-    WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND write_lsn < goal);
+    WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND flush_lsn < goal);
   PERFORM pg_sleep(0.01);
-END LOOP; END $$"""
+END LOOP; END $$; SELECT 0"""
 _LIMITS = f"SELECT json_object_agg(name, setting::int) FROM pg_settings WHERE name = ANY ('{{{','.join(LIMITS)}}}')"
 _RULE_ERRORS = """SELECT to_json(ARRAY(SELECT 'an access rule is invalid: ' || error FROM pg_hba_file_rules
   WHERE error IS NOT NULL UNION ALL SELECT 'a user map is invalid: ' || error FROM pg_ident_file_mappings
@@ -99,7 +101,7 @@ class LocalServer:
         self._named: set[str] = set()  # the standbys in any rule since then
         self._checkpoints: dict[str, asyncio.Task[str]] = {}  # by purpose
         self._stall = 0, 0.0, 0  # an offset that the primary tries to flush beyond, since when, and in how many looks
-        self._reloaded_at = 0.0
+        self._reloaded_at = self._stopped_at = -float("inf")
         self._is_detached = False
         self._end: tuple[object, End] | None = None
         self._forks: dict[int, tuple[tuple[int, int], ...]] = {}
@@ -137,7 +139,8 @@ class LocalServer:
                 await self._memory.store(notes)
         if notes.phase not in ("", repair.REWOUND):
             return Facts(Mode.EMPTY, note=self._repair.error)
-        if not (self._postmaster.is_running and self._postmaster.control.get(_IDENTIFIER)):
+        is_known = self._postmaster.is_running or time.monotonic() < self._stopped_at + _SWITCHOVER_SECONDS
+        if not (is_known and self._postmaster.control.get(_IDENTIFIER)):
             await self._postmaster.inspect()
         facts = Facts(Mode.SILENT, self._postmaster.control.get(_IDENTIFIER, ""), notes.lineage)
         if not self._postmaster.is_running:
@@ -253,8 +256,8 @@ class LocalServer:
     def _write_files(self, settings: Settings, floors: dict[str, int] | None = None) -> None:
         raised = {name: least for name, least in (floors or {}).items() if least > _read_limit(settings, name)}
         # An absent standby may take a quarter of the space that was free at the start.
-        free = int(self._postmaster.control.get("free", "").strip() or 0)
-        defaults = {"max_slot_wal_keep_size": f"{min(max(free // 4096, 256), 1 << 20)}MB"}
+        blocks, size = map(int, self._postmaster.control.get("free", "").split() or (0, 0))
+        defaults = {"max_slot_wal_keep_size": f"{min(max((blocks * size >> 20) // 4, 256), 1 << 20)}MB"}
         self._files.write(settings, defaults, {name: str(least) for name, least in raised.items()})
 
     def _floors(self) -> dict[str, int]:
@@ -300,6 +303,7 @@ class LocalServer:
     def _forget(self) -> None:
         self._row, self._loaded, self._starting, self._end, self._forks = {}, None, None, None, {}
         self._is_detached, self._role_password, self._stall = False, "", (0, 0.0, 0)
+        self._stopped_at = -float("inf")
         self._drop_checkpoints()
         self._archive.forget()
         self._programs.disconnect()
@@ -322,6 +326,7 @@ class LocalServer:
                 control, timeline = self._postmaster.control, int(segment[:8], 16)
                 if control["Database cluster state"] == "shut down":
                     end = _parse_lsn(control["Latest checkpoint location"]) + 1  # every commit is before that record
+                    self._stopped_at = time.monotonic()
                     return Position(timeline, end, forks.get(timeline, ()))
         return None
 

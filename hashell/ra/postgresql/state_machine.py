@@ -13,7 +13,7 @@ from hashell.model.election import NEEDS_REBUILD, REBUILD, RESTART, Lead, Positi
 from hashell.ra.postgresql.interfaces import Cluster, Facts, Mode, Server, StepError, View
 from hashell.ra.postgresql.standby_list import StandbyList
 
-#: Seconds between two steps: at rest, while something is under way, and while clients wait.
+#: Seconds between two steps: at rest, while something is under way, and while clients wait for this node's server.
 IDLE, BUSY, URGENT = 0.5, 0.1, 0.01
 #: Seconds for which steps stay urgent after a change of the record.
 _URGENT_SECONDS = 2.0
@@ -56,6 +56,7 @@ class Instance:
         self._has_lost = False  # it could not get the log of a more advanced standby
         self._lineage = self._verb = self._token = self._done = self._error = ""
         self._record: Record | None = None
+        self._is_committed = False  # a commit has confirmed that record since it appeared
         self._mode, self._is_placed = Mode.STOPPED, False  # in the last step; it had a promotion score or a primary
         self._changed_at = self._ordered_at = self._crashed_at = self._start_at = self._copy_at = -float("inf")
 
@@ -189,7 +190,7 @@ class Instance:
             if waited > _ELECTION_SECONDS:
                 missing = " and ".join(sorted(ballot.members - voters.keys()))
                 raise StepError(f"the election needs an answer from {missing}, which may have the last commits")
-            await self._cluster.wait(URGENT if waited < _PEER_SECONDS else BUSY)
+            await self._cluster.wait(URGENT if waited < _PEER_SECONDS and not is_ready else BUSY)
 
     async def _fetch(self, node: str, source: Standing, own: Position, goal: Position) -> None:
         if source.is_leaving or not own.leads_to(goal):
@@ -207,7 +208,7 @@ class Instance:
 
     async def _detach(self) -> None:
         """Stop receiving. The source could win a later election while this node stalls, and pass on its timeline."""
-        self._following = 0
+        self._following, self._is_committed = 0, False
         await self._server.follow(None)
         while not await self._server.is_detached():
             await self._cluster.wait(URGENT)
@@ -233,7 +234,7 @@ class Instance:
         try:
             view = await self._cluster.read()
             if view.record != self._record:
-                self._record, self._changed_at = view.record, self._cluster.now()
+                self._record, self._changed_at, self._is_committed = view.record, self._cluster.now(), False
             if self.role is Role.STOPPED:
                 await self._publish_final()
                 return BUSY if self._cluster.now() < self._changed_at + _URGENT_SECONDS else IDLE
@@ -253,10 +254,17 @@ class Instance:
         except StepError as error:
             self._note(str(error))
             return IDLE
-        is_settled = bool(self.standing.lead and self._list.is_settled) or bool(self._following and facts.is_streaming)
-        if not is_settled and self._cluster.now() < self._changed_at + _URGENT_SECONDS:
+        return self._choose_pause(facts)
+
+    def _choose_pause(self, facts: Facts) -> float:
+        """Return the seconds until the next step. Needless steps would slow down the servers that clients wait for."""
+        is_recent = self._cluster.now() < self._changed_at + _URGENT_SECONDS
+        if is_recent and facts.mode is Mode.STANDBY and not (self._following or self.standing.end):
             return URGENT
-        return BUSY if facts.mode is Mode.SILENT or self._verb else IDLE
+        if is_recent and facts.mode is Mode.SILENT:
+            return BUSY / 3
+        is_settled = bool(self.standing.lead and self._list.is_settled) or bool(self._following and facts.is_streaming)
+        return BUSY if facts.mode is Mode.SILENT or self._verb or (is_recent and not is_settled) else IDLE
 
     async def _observe(self) -> Facts:
         try:
@@ -329,6 +337,7 @@ class Instance:
     async def _restart_crashed(self) -> None:
         """Restart a primary in place. That needs no election, because it keeps its timeline and its rule."""
         now = self._cluster.now()
+        # Without a timeline, an earlier executor may have stopped it, and published its final position.
         if now < self._crashed_at + _CRASH_WINDOW or not self._timeline:
             self.failure = "the server has ended again, or does not start"
             return
@@ -428,7 +437,7 @@ class Instance:
         self.standing = self.standing._replace(is_final=end is not None and end is self._final)
 
     async def _start_standby(self, view: View, record: Record, facts: Facts) -> None:
-        self._following, self._is_replayed, now = 0, False, self._cluster.now()
+        self._following, self._is_replayed, self._is_committed, now = 0, False, False, self._cluster.now()
         if self._final:
             self.standing = self.standing._replace(is_usable=True)
             self._answer(record, self._final)
@@ -467,12 +476,12 @@ class Instance:
         if end is None:
             self._note("" if self._is_replayed else "it is replaying its log")
         elif not (leader := _find_lead(view)) or not leader.lead:
-            return
+            if not record.ballot and record.primary != self.node and record.primary in view.peers:
+                await self._confirm(record)  # while the promotion is still running
         elif not _is_in_lineage(facts, record, end.position) and end.position.timeline >= record.timeline:
             await self._await_rebuild(record, facts)  # the primary may have taken the number of its timeline again
         elif end.position.leads_to(leader.lead.start):
-            # An outdated CIB could name a former primary, which must not get this node's confirmations.
-            await self._cluster.commit(record, record)
+            await self._confirm(record)
             await self._join_lineage(record)
             self._answer(record, None)
             self._following, self._has_lost, self._progress = record.timeline, False, (0, 0.0)
@@ -492,6 +501,12 @@ class Instance:
                 await self._cluster.commit(record, record)
                 self._cluster.inform(f"rewinding from {record.primary}")
                 await self._server.rewind(leader, record.timeline)
+
+    async def _confirm(self, record: Record) -> None:
+        """Check that the record is committed. An outdated CIB could name a former primary, which must get no reply."""
+        if not self._is_committed:
+            await self._cluster.commit(record, record)
+            self._is_committed = True
 
     async def _await_rebuild(self, record: Record, facts: Facts) -> None:
         if facts.lineage:

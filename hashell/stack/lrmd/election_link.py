@@ -8,7 +8,7 @@ import json
 import logging
 import os
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 
 from lxml import etree
 
@@ -34,15 +34,19 @@ log = logging.getLogger(__name__)
 #: All eligible instances have the same score, so that constraints and the present role decide.
 SCORE = "100"
 _COMMIT_SECONDS = 10.0
+#: For how many seconds after a change of the record a wait looks at the peers' standings, and how often.
+_WATCH_SECONDS, _WATCH_PAUSE = 2.0, 0.015
 
 
 class ElectionLink:
-    """`cib` must call `wake` for each change."""
+    """`cib` must call `handle_change` for each change."""
 
     def __init__(self, resource: str, node: str, cib: CibClient, attrd: AttrdClient) -> None:
         self._resource, self._node, self._cib, self._attrd = resource, node, cib, attrd
         self._changed = asyncio.Event()
         self._policy: tuple[object, bool] | None = None
+        self._view: View | None = None  # the last that was read
+        self._watch_end = 0.0
 
     async def close(self) -> None:
         await self._cib.close()
@@ -50,6 +54,11 @@ class ElectionLink:
 
     def wake(self) -> None:
         self._changed.set()
+
+    def handle_change(self) -> None:
+        view, cib = self._view, self._cib.cib
+        if view is None or cib is None or self._build_view(cib, view.peers) != view:
+            self.wake()
 
     def now(self) -> float:
         return time.monotonic()
@@ -61,10 +70,24 @@ class ElectionLink:
         log.info("%s: %s", self._resource, text)
 
     async def wait(self, seconds: float) -> None:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._changed.wait()
+        end = time.monotonic() + seconds
+        while not self._changed.is_set() and (now := time.monotonic()) < end:
+            is_watching = now < self._watch_end and now + _WATCH_PAUSE < end
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(_WATCH_PAUSE if is_watching else end - now):
+                    await self._changed.wait()
+            if is_watching and await self._have_peers_changed():
+                break
         self._changed.clear()
+
+    async def _have_peers_changed(self) -> bool:
+        with contextlib.suppress(IpcError, TimeoutError):  # the next step reports that
+            return self._view is not None and await self._read_peers() != self._view.peers
+        return True
+
+    async def _read_peers(self) -> dict[str, Standing]:
+        standings = await read_standings(self._attrd, self._resource)
+        return {node: each for node, each in standings.items() if node != self._node}
 
     @contextlib.asynccontextmanager
     async def _talking(self, subject: str) -> AsyncIterator[None]:
@@ -76,13 +99,18 @@ class ElectionLink:
 
     async def read(self) -> View:
         async with self._talking("read the cluster's state"):
-            peers = await read_standings(self._attrd, self._resource)
+            peers = await self._read_peers()
             if not self._cib.connected or self._cib.cib is None:
                 await self._cib.close()
                 await self._cib.connect()
         if (cib := self._cib.cib) is None:
             raise StepError("the CIB is being loaded")
-        peers.pop(self._node, None)
+        former, self._view = self._view, self._build_view(cib, peers)
+        if former is None or former.record != self._view.record:
+            self._watch_end = time.monotonic() + _WATCH_SECONDS
+        return self._view
+
+    def _build_view(self, cib: etree._Element, peers: Mapping[str, Standing]) -> View:
         nodes = frozenset(node.get("uname", "") for node in cib.iterfind("configuration/nodes/node"))
         online = frozenset(state.get("uname", "") for state in cib.iterfind("status/node_state") if is_member(state))
         record = election.read_record(cib, self._resource)

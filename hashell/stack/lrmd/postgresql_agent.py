@@ -110,7 +110,7 @@ class _Host:
         self._postmaster = Postmaster(programs, job.resource, self._logfile)
         memory = Memory(settings.state_dir / "postgresql" / f"{self._name}.json", programs.datadir)
         self._server = LocalServer(self._node, programs, self._postmaster, memory)
-        cib = CibClient(settings, "postgresql", with_history=False, on_diff=lambda _: self._link.wake())
+        cib = CibClient(settings, "postgresql", with_history=False, on_diff=lambda _: self._link.handle_change())
         self._link: ElectionLink = ElectionLink(self._name, self._node, cib, AttrdClient(settings, "lrmd", timeout=5.0))
         self.instance = Instance(self._node, Standing((), 0), 1, self._server, self._link)
         self._role_file = files / "role"

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import random
+import re
 import signal
 import subprocess
 import time
@@ -21,7 +22,7 @@ from lxml import etree
 from hashell.model.election import Record, read_record
 from tests.lab.databases.cluster import Cluster
 from tests.lab.databases.recipes import RECIPES, VIRTUAL_IP
-from tests.lab.databases.replication import TOOLS, cut_link
+from tests.lab.databases.replication import cut_link
 from tests.lab.harness.fencing import is_on
 from tests.lab.harness.packaged import build_image
 from tests.lab.harness.peerlab import HOME, PEERLAB, Host, LabError, wait_for
@@ -41,8 +42,9 @@ _RECOVERY_SECONDS = 240
 pytestmark = pytest.mark.usefixtures("lab")
 
 
-def _run_tools(host: Host, script: str) -> str:
-    return host.run("sh", "-c", f"PATH=$(echo {TOOLS}):$PATH; {script}").stdout
+def _find_last(host: Host, pattern: str) -> str:
+    """Return the last match in a node's log. Polling with the cluster's tools would take a core from the nodes."""
+    return "".join(re.findall(pattern, EventLog._read(host))[-1:])
 
 
 class DiskCluster(Cluster):
@@ -212,8 +214,7 @@ class Faults:
                     self._cluster.power_on(host)
 
     def _read_record(self, host: Host) -> Record | None:
-        output = _run_tools(host, "cibadmin --query --scope configuration")
-        return read_record(etree.fromstring(f"<cib>{output}</cib>"), "db-server")
+        return read_record(etree.fromstring(host.read("/var/lib/pacemaker/cib/cib.xml") or "<cib/>"), "db-server")
 
     def recover(self) -> None:
         """Wait until all nodes run and replicate, and check the writes."""
@@ -227,9 +228,9 @@ class Faults:
             sql = "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'quorum'"
             if {self.primary.name, *self.primary.run(*_PSQL, sql).stdout.split()} != names:
                 return False
-            votes = _run_tools(self.primary, "corosync-quorumtool -l")
-            is_whole = all(host.name in votes for host in self._all)
-            is_idle = "S_IDLE" in _run_tools(self.primary, 'crmadmin -S "$(crmadmin -qD)"')
+            is_whole = _find_last(self.primary, r" Members\[(\d)\]") == str(len(self._all))
+            states = sorted(_find_last(host, r" -> (S_\w+) on I_") for host in self._cluster.hosts)
+            is_idle = states == ["S_IDLE", *["S_NOT_DC"] * (len(states) - 1)]
             return (
                 is_whole
                 and is_idle

@@ -52,7 +52,8 @@ def _explain_quorum(membership: Membership, problem: Problem) -> Problem:
 
 def find_excluded_nodes(ws: WorkingSet, board: Board) -> Iterator[Problem]:
     """Yield a problem for each running resource that a failed probe bans from a node that its constraints allow."""
-    refusals = {(base_name(each.resource), each.node): each for each in board.failures if each.agent_unavailable}
+    failures = (each for each in board.failures if each.agent_unavailable or is_hold(each.reason))
+    refusals = {(base_name(each.resource), each.node): each for each in failures}
     if not refusals:
         return
     from hashell.status.allowed_nodes import find_eligible_nodes, find_missing_replicas

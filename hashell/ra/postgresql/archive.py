@@ -58,10 +58,12 @@ class Archive:
         if failed in ready and int(failed[:8], 16) < end.timeline:
             await self._mark("ready", "done", failed)
             self._refused[failed] = count
+        elif failed in ready:  # the archive itself fails, so no refusal so far says anything about its file
+            self._retried.clear()
         for name in [name for name, former in self._refused.items() if former != count]:
             del self._refused[name]
             if name in self._retried:
-                log.info("%s: the archive accepts other files, so it is assumed to have %s", self._resource, name)
+                self._report(f"it refuses {name} but accepts other files, so it may already have that")
             else:
                 self._retried.add(name)
                 self._due.append(name)
@@ -70,8 +72,11 @@ class Archive:
 
     async def _offer(self, names: list[str]) -> None:
         if missing := (await self._mark("done", "ready", *names)).split():
-            extra = Fault(FaultId.ARCHIVE_GAP, self._resource).extra
-            log.warning("%s: the archive may lack %s to %s", self._resource, missing[0], missing[-1], extra=extra)
+            self._report(f"this node no longer has {missing[0]} to {missing[-1]}")
+
+    def _report(self, cause: str) -> None:
+        extra = Fault(FaultId.ARCHIVE_GAP, self._resource).extra
+        log.warning("%s: the WAL archive may have a gap: %s", self._resource, cause, extra=extra)
 
     async def _mark(self, old: str, new: str, *names: str) -> str:
         missing = await self._programs.run_script(_MARK, old, new, *names)

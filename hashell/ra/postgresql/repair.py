@@ -58,8 +58,8 @@ class Repair:
     def rewind(self, source: Standing, timeline: int) -> None:
         self._begin("rewound", self._rewind(source, timeline))
 
-    def copy(self, source: Standing, slot: str, *, is_precious: bool) -> None:
-        self._begin("copied from the primary", self._copy(source, slot, is_precious))
+    def copy(self, source: Standing, slot: str, lineage: str, *, is_precious: bool) -> None:
+        self._begin("copied from the primary", self._copy(source, slot, lineage, is_precious))
 
     def _begin(self, activity: str, work: Coroutine[Any, Any, None]) -> None:
         async def run() -> None:
@@ -86,11 +86,8 @@ class Repair:
         await self._run("pg_rewind", "--no-ensure-shutdown", "-D", programs.datadir, "--source-server", server)
         await memory.store(memory.notes._replace(phase=REWOUND, timeline=timeline))
 
-    async def _copy(self, source: Standing, slot: str, is_precious: bool) -> None:
+    async def _copy(self, source: Standing, slot: str, lineage: str, is_precious: bool) -> None:
         memory, programs = self._memory, self._programs
-        lineage = memory.notes.lineage
-        if is_precious:  # the old data must not pass for the copy if this fails before it has been moved
-            await memory.store(memory.notes._replace(lineage=""))
         needs: Counter[str] = Counter()  # KiB by directory
         for size, _, place in (line.partition("|") for line in (await programs.ask_peer(source, _SIZES)).splitlines()):
             needs[place if place.startswith("/") else programs.datadir] += int(size) * 11 // 10240
@@ -98,7 +95,7 @@ class Repair:
             await programs.create_directory(directory, is_configured=directory == programs.datadir)
         if memory.notes.phase not in (MOVING, COPYING):
             await self._prepare(needs, is_precious)
-        await memory.store(memory.notes._replace(lineage=lineage))
+        await memory.store(memory.notes._replace(lineage=lineage))  # only now can the old data no longer start
         wal, *tablespaces = memory.notes.directories
         for directory in filter(None, (programs.datadir, wal, *tablespaces)):
             if memory.notes.phase == COPYING:

@@ -207,7 +207,9 @@ class LocalServer:
 
     @property
     def _segment_size(self) -> int:
-        return int(self._postmaster.control["Bytes per WAL segment"])
+        if not (size := self._postmaster.control.get("Bytes per WAL segment")):
+            raise StepError("its control file cannot be read")
+        return int(size)
 
     async def _read_forks(self, timeline: int) -> tuple[tuple[int, int], ...]:
         if timeline > 1 and timeline not in self._forks:
@@ -324,7 +326,7 @@ class LocalServer:
             if segment and not is_urgent:
                 await self._postmaster.inspect()
                 control, timeline = self._postmaster.control, int(segment[:8], 16)
-                if control["Database cluster state"] == "shut down":
+                if control.get("Database cluster state") == "shut down":
                     end = _parse_lsn(control["Latest checkpoint location"]) + 1  # every commit is before that record
                     self._stopped_at = time.monotonic()
                     return Position(timeline, end, forks.get(timeline, ()))
@@ -419,12 +421,15 @@ class LocalServer:
             goals[_ARCHIVE_SLOT] = start
             known.add(_ARCHIVE_SLOT)
             needed.add(_ARCHIVE_SLOT)
-        calls = [f"pg_create_physical_replication_slot('{name}', true)" for name in needed - slots.keys()]
+        calls = []
         for name, (offset, is_active) in slots.items():
             if not is_active and (name not in known or offset is None):  # None: it has exceeded the limit
                 calls.append(f"pg_drop_replication_slot('{name}')")
             elif not is_active and offset < min(goals.get(name, 0), row["replayed" if lead else "flushed"] or 0):
                 calls.append(f"pg_replication_slot_advance('{name}', '0/0'::pg_lsn + {goals[name]})")
+        # Last, because these fail if the users have taken all slots. A standby's slot matters most.
+        missing = sorted(needed - slots.keys(), key=lambda name: name == _ARCHIVE_SLOT)
+        calls += [f"pg_create_physical_replication_slot('{name}', true)" for name in missing]
         for call in calls:
             await self._programs.query(f"SELECT count(*) FROM {call}")
 
@@ -467,10 +472,10 @@ class LocalServer:
         self._postmaster.control = {}
         self._repair.rewind(source, timeline)
 
-    async def copy(self, source: Standing, *, is_precious: bool) -> None:
+    async def copy(self, source: Standing, lineage: str, *, is_precious: bool) -> None:
         is_unknown = not self._memory.notes.phase and not self._postmaster.control.get(_IDENTIFIER)
         self._postmaster.control, self._error = {}, ""
-        self._repair.copy(source, name_slot(self._node), is_precious=is_precious or is_unknown)
+        self._repair.copy(source, name_slot(self._node), lineage, is_precious=is_precious or is_unknown)
 
 
 def name_slot(node: str) -> str:

@@ -517,7 +517,7 @@ class Instance:
     async def _join_lineage(self, record: Record) -> None:
         """Note from which timeline this node's data belongs to a lineage, because older data can be mounted later."""
         if not self._lineage.startswith(f"{record.lineage}/"):
-            await self._server.set_lineage(f"{record.lineage}/{record.timeline}")
+            await self._server.set_lineage(_format_lineage(record))
 
     async def _complete_rewind(self, view: View, facts: Facts) -> None:
         """Let a rewound server replay the log of its source. With any other, it might never become consistent."""
@@ -543,12 +543,12 @@ class Instance:
             return
         await self._stop_server()  # first, so that it confirms nothing after the commit has shown it to be unlisted
         await self._cluster.commit(record, record)
-        await self._join_lineage(record)  # the copy may need a rewind before it has ever followed a primary
         self._copy_at, self._start_at, self._error = self._cluster.now() + _COPY_PAUSE, -float("inf"), ""
         self._final = None
         self._cluster.inform(f"copying the database from {record.primary}")
         try:
-            await self._server.copy(leader, is_precious=is_precious)
+            # It gets its lineage at once, because it may need a rewind before it has ever followed a primary.
+            await self._server.copy(leader, _format_lineage(record), is_precious=is_precious)
         finally:
             if is_precious:
                 self._finish_order()
@@ -565,6 +565,10 @@ def _select_sources(record: Record, voters: Mapping[str, Standing]) -> Mapping[s
     """Return the voters whose log the winner must have. A stopped one cannot send it, so it counts only if needed."""
     serving = {node: each for node, each in voters.items() if not each.is_leaving}
     return serving if record.is_decisive(serving) else voters
+
+
+def _format_lineage(record: Record) -> str:
+    return f"{record.lineage}/{record.timeline}"
 
 
 def _is_in_lineage(facts: Facts, record: Record, end: Position) -> bool:

@@ -54,8 +54,6 @@ class AddressDispatcher:
         about = find_target(job)
         if about is None:
             return await agent(job)
-        if job.action == "stop" and is_true(job.params.get(_RELAY)) and about.address.version == 4:
-            self._begin_relay(about.address)
         result = None
         try:
             async with asyncio.timeout(job.timeout or None):
@@ -68,6 +66,8 @@ class AddressDispatcher:
                             address, _interface_name(about), since, job.resource, _releases_clients(job)
                         )
                     )
+                elif job.action == "stop" and is_true(job.params.get(_RELAY)) and about.address.version == 4:
+                    self._begin_relay(about.address, await self._calls.do(lambda: _interface_name(about)))
                 if defaults is not None and job.agent.type == _STANDS_IN_FOR:
                     result = await self._actions.run(job, defaults)
         except NotCovered as refusal:
@@ -87,9 +87,9 @@ class AddressDispatcher:
             await self._notify_guard(job, about)
         return result
 
-    def _begin_relay(self, address: Address) -> None:
+    def _begin_relay(self, address: Address, interface: str) -> None:
         with suppress(OSError):  # the clients then retry by themselves
-            relay = asyncio.create_task(SynRelay(address.packed).run())
+            relay = asyncio.create_task(SynRelay(address.packed, interface).run())
             self._relays.add(relay)
             relay.add_done_callback(self._relays.discard)
 

@@ -35,12 +35,13 @@ _FILTER = (
 class SynRelay:
     """Keeps the SYN segments for one address until another host announces it. Raises OSError without CAP_NET_RAW."""
 
-    def __init__(self, address: bytes) -> None:
+    def __init__(self, address: bytes, interface: str) -> None:
         self._address = address
         self._packets: dict[bytes, bytes] = {}  # by the client's address and the ports
-        self._socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK, socket.htons(_ALL))
+        self._socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK, 0)
         try:
             bpf.attach_filter(self._socket, _FILTER)
+            self._socket.bind((interface, _ALL))
         except OSError:
             self._socket.close()
             raise
@@ -70,8 +71,7 @@ class SynRelay:
         start, length = 4 * (packet[0] & 0xF), int.from_bytes(packet[2:4])
         segment = packet[start:length]  # without the frame's padding
         is_plain = len(segment) >= 20 and length == start + len(segment) == start + 4 * (segment[12] >> 4)
-        is_syn = is_plain and packet[9] == socket.IPPROTO_TCP and segment[13] & _SYN  # some precede the filter
-        if is_syn and len(self._packets) < _MOST_SEGMENTS:
+        if is_plain and len(self._packets) < _MOST_SEGMENTS:
             # The checksum can be unfinished if the client is a guest of this host's hypervisor.
             pseudo_header = packet[12:20] + struct.pack("!HH", socket.IPPROTO_TCP, len(segment))
             checksum = compute_checksum(pseudo_header + segment[:16] + segment[18:]).to_bytes(2)

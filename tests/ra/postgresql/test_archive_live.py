@@ -46,4 +46,4 @@ def test_successor_archives_what_a_lost_primary_had_not_and_skips_what_it_had(un
         return site.query(primary, f"{sql} WHERE slot_name = 'hashell__archive'") == "t"
 
     wait_until(has_released_wal, "the release of the archived segments", 1)
-    assert "gap" not in site.run("status")
+    wait_until(lambda: "may have a gap" in site.run("status"), "the report of the refused file")

@@ -59,7 +59,7 @@ def enter():
 async def test_waiting_client_is_connected_once_the_new_host_announces_the_address(enter):
     with ExitStack() as stack:
         with enter(1):
-            relay = SynRelay(_ADDRESS.packed)
+            relay = SynRelay(_ADDRESS.packed, "eth0")
             running = asyncio.create_task(relay.run())
         with enter(3):
             run_ip(f"neighbour add {_ADDRESS} lladdr 02:00:00:00:00:01 dev eth0 nud permanent")

@@ -413,8 +413,8 @@ class SimulatedServer:
     async def rewind(self, source: Standing, timeline: int) -> None:
         self._begin_repair("rewinds", self._rewind(self._postgres.find_peer(source.hosts[0]), timeline))
 
-    async def copy(self, source: Standing, *, is_precious: bool) -> None:
-        self._begin_repair("copies", self._copy(self._postgres.find_peer(source.hosts[0]), is_precious))
+    async def copy(self, source: Standing, lineage: str, *, is_precious: bool) -> None:
+        self._begin_repair("copies", self._copy(self._postgres.find_peer(source.hosts[0]), lineage, is_precious))
 
     def _begin_repair(self, kind: str, work: Coroutine) -> None:
         async def run() -> None:
@@ -460,12 +460,12 @@ class SimulatedServer:
         postgres.phase, postgres.rewound_for = _REWOUND, timeline
         postgres.consistent_at = source.offset if is_rewindable else 0
 
-    async def _copy(self, source: Postgres | None, is_precious: bool) -> None:
+    async def _copy(self, source: Postgres | None, lineage: str, is_precious: bool) -> None:
         postgres = self._postgres
         await self._transfer(source, 0.0)
         if not is_precious:
             self._world.writer.check_discard(postgres, source, "copy")
-        postgres.phase = _REPAIRING
+        postgres.phase, postgres.lineage = _REPAIRING, lineage
         postgres.replace_log([])
         if postgres.node.name not in source.slots:
             raise StepError("the replication slot does not exist")

@@ -368,7 +368,9 @@ class NodeExecutor:
             resource.remember(done)
             self._write(resource, done, "controld_update_resource_history")
         elif asker is not None:
-            self.ack(done, asker)
+            # No history keeps a failed notification, so it would abort every transition before the announced action.
+            is_ignored = done.action == "notify" and result.status != ExecStatus.CANCELLED
+            self.ack(replace(done, result=OperationResult(OcfCode.OK, ExecStatus.DONE)) if is_ignored else done, asker)
 
     def knows(self, agent: AgentId) -> bool:
         """Return whether the agent's metadata is cached or being fetched."""

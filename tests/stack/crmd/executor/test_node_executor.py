@@ -166,3 +166,14 @@ def test_current_agent_probes_too_if_the_earlier_agent_finds_nothing() -> None:
     _configured(world, "n2", _VIP)
     kept = world.cib.xpath("//node_state[@uname='n1']//lrm_resource[@id='vip']")
     assert [str(agent_of(each)) for each in kept] == ["ocf:heartbeat:Dummy"]
+
+
+def test_failed_notification_does_not_block_the_actions_that_it_announces(given: list[str]) -> None:
+    world = PerfectWorld(1, scheduler=decide)
+    world.start(1)
+    world.run_until(world.settled, 60)
+    world.machines[1].fail["vip", "notify"] = 2
+    notifying = _PROMOTED.replace('id="cm">', 'id="cm"><nvpair id="cn" name="notify" value="true"/>')
+    world.configure("configuration", f"<configuration>{notifying}</configuration>")
+    world.run_until(lambda: "vip_promote_0 10.0.0.1" in given, 60)
+    assert "vip_notify_0" in world.hosts[1].operations

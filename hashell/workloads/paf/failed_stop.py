@@ -25,7 +25,7 @@ def hold_standby(instance: Instance) -> str:
         return "it is not a standby"
     if all(instance.has_processes() for _ in attempts(_EXIT_SECONDS, 0.2)):
         return "its server is running"
-    if not _is_guarded():
+    if b"resource guard" not in _read_unit("ExecStartPre"):
         return "hashelld does not run `resource guard`, so nothing would end a hold after a reboot"
     if not instance.is_held():
         if not has_crashed(instance):
@@ -36,13 +36,14 @@ def hold_standby(instance: Instance) -> str:
         instance.hold()
     if not instance.is_held():
         return f"{instance.hold_file} is another file"
-    start_watcher()
+    if _read_unit("ActiveState") != b"deactivating":  # systemd could refuse it, and the next start creates it
+        start_watcher()
     return "its server is running" if instance.has_processes() else ""
 
 
-def _is_guarded() -> bool:
-    words = ["systemctl", "show", "--property=ExecStartPre", "hashelld.service"]
-    return b"resource guard" in subprocess.run(words, capture_output=True, timeout=60).stdout
+def _read_unit(name: str) -> bytes:
+    words = ["systemctl", "show", "--value", f"--property={name}", "hashelld.service"]
+    return subprocess.run(words, capture_output=True, timeout=60).stdout.strip()
 
 
 if __name__ == "__main__":

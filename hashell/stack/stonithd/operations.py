@@ -264,14 +264,15 @@ class Operations:
 
         Its controller must hear of the fencing, even if it was absent or isolated at the time. After fabric fencing,
         the DC would start resources here, because the node keeps the attribute that records its last unfencing. Other
-        devices may report before they act, so only a result that `is_late` proves that the node has outlived it.
+        devices may report before they act, so only a result that `is_late` proves that the node has outlived it. A node
+        that has missed the request was lost, so its resources start elsewhere, and it must not rely on the device either.
         """
         is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
         if is_own and op.action == "on":
             self._survived = None
         elif is_own and (self._targets_this_supervisor(op) or self._targets_this_boot(op)):
             # Entries of the history have no boot, because hashelld may have been restarted since.
-            self._survived = op if is_late or self._has_unfencing_device() else None
+            self._survived = op if is_late or op.join is None or self._has_unfencing_device() else None
         return self._survived is op
 
     def _has_unfencing_device(self) -> bool:

@@ -70,6 +70,27 @@ def test_only_the_ended_boot_is_fenced_once_and_without_delay(process, fencings,
     assert len(bus.cuts()) == fencings
 
 
+@pytest.mark.parametrize(
+    ("process", "was_absent", "is_reset"),
+    [(SUSPENDED, True, True), (Process("run2/fencer1@boot2", boot="boot2"), True, False), (SUSPENDED, False, False)],
+    ids=["thawed", "rebooted", "drilled"],
+)
+def test_lost_node_that_returns_before_a_false_result_resets_itself(process, was_absent, is_reset) -> None:
+    bus = Bus("n1", "n2", "n3")
+    bus.cores["n3"]._process = SUSPENDED
+    bus.apply("n3", [bus.cores["n3"]._greeting()])
+    bus.device("n1", "F", "fence_x")
+    bus.behaviour = lambda node, options: (10.0 if options["action"] in ("off", "reboot") else 0.1, GOOD)
+    if was_absent:
+        bus.kill("n3")
+    bus.fence(bus.client("n1"), "n3")
+    bus.run(2.0)
+    assert not (was_absent and rejoin(bus, process))
+    controller = bus.client("n3")
+    bus.run(30.0)
+    assert any(event.xpath(f"//*[@{MUST_RESET}]") for event in bus.events.get(controller, [])) == is_reset
+
+
 def test_failed_fencing_is_repeated_until_it_succeeds_although_the_node_has_left() -> None:
     bus = lose_n3()
     bus.behaviour = lambda node, options: (0.5, BAD)

@@ -265,7 +265,7 @@ class Operations:
         Its controller must hear of the fencing, even if it was absent or isolated at the time. After fabric fencing,
         the DC would start resources here, because the node keeps the attribute that records its last unfencing. Other
         devices may report before they act, so only a result that `is_late` proves that the node has outlived it. A node
-        that has missed the request was lost, so its resources start elsewhere, and it must not rely on the device either.
+        that has missed the request was lost, so its resources start elsewhere, whatever the device does.
         """
         is_own = op.target.lower() == self.local.lower() and op.state == State.DONE and op.delegate != A_HUMAN
         if is_own and op.action == "on":

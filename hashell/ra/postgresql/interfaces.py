@@ -83,7 +83,7 @@ class Server(Protocol):
         """Begin to undo what a stopped server has beyond the source's history. A failure leaves it EMPTY."""
 
     async def copy(self, source: Standing, lineage: str, *, is_precious: bool) -> None:
-        """Begin to replace the data with the source's. The old data is kept until the next copy, or for good."""
+        """Begin to replace the data with the source's. The old data is kept while there is room, or for good."""
 
 
 class View(NamedTuple):

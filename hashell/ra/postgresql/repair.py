@@ -10,6 +10,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import Coroutine, Mapping
+from contextlib import suppress
 from typing import Any
 
 from hashell.model.election import FAILED_REPAIR, Standing
@@ -20,7 +21,7 @@ from hashell.ra.postgresql.programs import Programs
 from hashell.ra.subprocess_runner import RunningProcess
 
 REWINDING, REWOUND, MOVING, COPYING = "rewinding", "rewound", "moving", "copying"
-#: The ending of the directories that the next copy may empty. No administrator would choose it.
+#: The ending of the directories that the next copy, or a lack of space, may empty.
 _OLD = ".hashell-old"
 _SIZES = "SELECT pg_tablespace_size(oid), pg_tablespace_location(oid) FROM pg_tablespace"
 # The first line is the place of the WAL, if that is a link.
@@ -32,6 +33,17 @@ _EMPTY = 'test ! -d "$1" || find -H "$1" -mindepth 1 -delete'
 # The contents move, because the directory can be a mount point or a link.
 _MOVE = 'find -H "$1" -mindepth 1 -maxdepth 1 -exec mv -t "$2" {} +; sync -f "$2"'
 _MEASURE = 'stat -Lc %d "$1" "$(dirname "$1")"; du -Hsk "$1" | cut -f1; df -k --output=avail "$1" "$(dirname "$1")"'
+# Deletes old data from a file system with less than a tenth free, and prints the MiB that are free for the WAL.
+_MAKE_ROOM = f"""
+for place in "${{0%/}}" "$0/pg_wal" "$0"/pg_tblspc/*; do
+    case $place in "$0"/pg_*) test -L "$place" || continue; place=$(readlink -f "$place") || continue ;; esac
+    test -d "$place{_OLD}" || continue
+    test $(($(stat -fc '%a * 10 < %b' "$place{_OLD}"))) = 0 || find -H "$place{_OLD}" -mindepth 1 -delete || true
+done
+echo $(($(stat -fc '%a * %S' "$0/pg_wal/") >> 20))
+"""
+#: Seconds between two looks at the free space, and the MiB without which a standby cannot begin a WAL segment.
+_SPACE_SECONDS, _LEAST_MIB = 5.0, 32
 
 
 class Repair:
@@ -41,6 +53,9 @@ class Repair:
         self._process: RunningProcess | None = None
         self._activity = ""
         self.error = ""  #: why the last repair has failed
+        self._watch: asyncio.Task[None] | None = None
+        self._watched_at = time.monotonic()
+        self.is_full = False  #: the WAL's file system was, at the last look
 
     @property
     def is_running(self) -> bool:
@@ -52,8 +67,20 @@ class Repair:
         return f"it is being {self._activity}" + (f" ({shares[-1]}%)" if shares else "")
 
     async def cancel(self) -> None:
-        if self._task is not None and self._task.cancel():
-            await asyncio.wait([self._task])
+        for task in (self._watch, self._task):
+            if task is not None and task.cancel():
+                await asyncio.wait([task])
+
+    def watch_space(self) -> None:
+        """Look at the free space if that is due. What a finished copy has kept must not starve the database."""
+
+        async def look() -> None:
+            with suppress(StepError, ValueError):
+                self.is_full = int(await self._programs.run_script(_MAKE_ROOM, seconds=0)) < _LEAST_MIB
+
+        is_idle = not (self.is_running or self._memory.notes.phase) and (self._watch is None or self._watch.done())
+        if is_idle and time.monotonic() > self._watched_at + _SPACE_SECONDS:
+            self._watch, self._watched_at = asyncio.create_task(look()), time.monotonic()
 
     def rewind(self, source: Standing, timeline: int) -> None:
         self._begin("rewound", self._rewind(source, timeline))
@@ -68,6 +95,8 @@ class Repair:
             except StepError as error:
                 self.error = f"{FAILED_REPAIR}{activity}: {error}"
 
+        if self._watch is not None:
+            self._watch.cancel()
         self._activity, self._process, self.error = activity, None, ""
         self._task = asyncio.create_task(run())
 

@@ -143,6 +143,8 @@ class LocalServer:
         if not (is_known and self._postmaster.control.get(_IDENTIFIER)):
             await self._postmaster.inspect()
         facts = Facts(Mode.SILENT, self._postmaster.control.get(_IDENTIFIER, ""), notes.lineage)
+        if facts.system:
+            self._repair.watch_space()
         if not self._postmaster.is_running:
             return await self._observe_stopped(facts)
         try:
@@ -190,6 +192,8 @@ class LocalServer:
             running = await self._programs.query(_LIMITS)
             facts = facts._replace(needs_restart=any(running[name] < least for name, least in self._floors().items()))
         is_streaming = bool(row["receiver"]) and row["receiver"]["status"] == "streaming"
+        if self._repair.is_full:
+            facts = facts._replace(note="the disk with its WAL is full")
         flushed = max(row["flushed"] or 0, row["replayed"] or 0)
         return facts._replace(mode=Mode.STANDBY, flushed=flushed, is_streaming=is_streaming, is_paused=row["is_paused"])
 

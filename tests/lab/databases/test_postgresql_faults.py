@@ -48,7 +48,7 @@ def _find_last(host: Host, pattern: str) -> str:
 
 
 class DiskCluster(Cluster):
-    """Each node has a small file system of its own for the database."""
+    """Each node has a file system of its own for the database, with room for `max_wal_size` and many timelines."""
 
     def _boot(self, host: Host) -> None:
         super()._boot(host)
@@ -57,7 +57,7 @@ class DiskCluster(Cluster):
         image = HOME / "nodes" / str(host.number) / "database.ext4"
         if not image.exists():
             contents = ("-d", str(host.place(_DISK)))
-            subprocess.run(["mkfs.ext4", "-q", "-m0", *contents, str(image), "1500M"], check=True, capture_output=True)
+            subprocess.run(["mkfs.ext4", "-q", "-m0", *contents, str(image), "3000M"], check=True, capture_output=True)
         attach = f"losetup -nO NAME -j {image} | grep . || losetup -f --show {image}"
         device = subprocess.run(attach, shell=True, check=True, capture_output=True, text=True).stdout.strip()
         number = os.stat(device).st_rdev

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.model.data_records import list_electing
 from hashell.model.election import read_record
 from hashell.model.fencing_lease_policy.agent_traits import Trait, trait_of
 from hashell.model.fencing_lease_policy.chains import Chains
@@ -18,6 +17,7 @@ from hashell.model.fencing_lease_policy.required_settings import allows_leases, 
 from hashell.model.operation.history import may_be_promoted
 from hashell.model.query import CibQuery
 from hashell.model.values.ids import base_name
+from hashell.model.workloads import profile_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -28,7 +28,7 @@ _HISTORIES = "lrm/lrm_resources/lrm_resource"
 def find_self_protecting(cib: _Element) -> frozenset[str]:
     """Return the electing primitives that need not wait for fencing, and the virtual IPs that depend only on them."""
     query = CibQuery(cib)
-    electing = list_electing(query)
+    electing = [each for each in query.primitives() if profile_of(query.agent(each)).keeps_election]
     configuration = cib.find("configuration")
     if not electing or configuration is None or not allows_leases(configuration.find("crm_config")):
         return frozenset()

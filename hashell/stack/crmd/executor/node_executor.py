@@ -368,8 +368,7 @@ class NodeExecutor:
             resource.remember(done)
             self._write(resource, done, "controld_update_resource_history")
         elif asker is not None:
-            # No history keeps a failed notification, so it would abort every transition before the announced action.
-            is_ignored = done.action == "notify" and result.status != ExecStatus.CANCELLED
+            is_ignored = _is_advisory(done, self.node) and result.status != ExecStatus.CANCELLED
             self.ack(replace(done, result=OperationResult(OcfCode.OK, ExecStatus.DONE)) if is_ignored else done, asker)
 
     def knows(self, agent: AgentId) -> bool:
@@ -567,3 +566,14 @@ def _merge_running_parameters(running: Mapping[str, str], asked: Mapping[str, st
         **{name: value for name, value in running.items() if not name.startswith(of_cluster)},
         **{name: value for name, value in asked.items() if name.startswith(of_cluster)},
     }
+
+
+def _is_advisory(op: Operation, node: str) -> bool:
+    """Return whether an operation is a notification whose failure must not abort the transition.
+
+    No history keeps that failure, so it would block the announced action for ever. That is the lesser evil only before
+    the node's own demotion, where an agent may make its server read-only.
+    """
+    kind, action = (op.parameters.get(f"CRM_meta_notify_{name}") for name in ("type", "operation"))
+    demoted = op.parameters.get("CRM_meta_notify_demote_uname", "")
+    return op.action == "notify" and not ((kind, action) == ("pre", "demote") and node in demoted.split())

@@ -168,7 +168,7 @@ def test_current_agent_probes_too_if_the_earlier_agent_finds_nothing() -> None:
     assert [str(agent_of(each)) for each in kept] == ["ocf:heartbeat:Dummy"]
 
 
-def test_failed_notification_does_not_block_the_actions_that_it_announces(given: list[str]) -> None:
+def test_failed_notification_blocks_only_the_demotion_that_it_announces(given: list[str]) -> None:
     world = PerfectWorld(1, scheduler=decide)
     world.start(1)
     world.run_until(world.settled, 60)
@@ -177,3 +177,9 @@ def test_failed_notification_does_not_block_the_actions_that_it_announces(given:
     world.configure("configuration", f"<configuration>{notifying}</configuration>")
     world.run_until(lambda: "vip_promote_0 10.0.0.1" in given, 60)
     assert "vip_notify_0" in world.hosts[1].operations
+    banning = notifying.replace('score="100"', 'score="-INFINITY"')
+    world.configure("configuration", f"<configuration>{banning}</configuration>")
+    world.run(10)
+    assert "vip_demote_0 10.0.0.1" not in given
+    world.machines[1].fail.clear()
+    world.run_until(lambda: "vip_demote_0 10.0.0.1" in given, 120)

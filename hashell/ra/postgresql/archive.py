@@ -75,8 +75,8 @@ class Archive:
             self._report(f"this node no longer has {missing[0]} to {missing[-1]}")
 
     def _report(self, cause: str) -> None:
-        extra = Fault(FaultId.ARCHIVE_GAP, self._resource).extra
-        log.warning("%s: the WAL archive may have a gap: %s", self._resource, cause, extra=extra)
+        fault = Fault(FaultId.ARCHIVE_GAP, self._resource)
+        log.warning("%s: the WAL archive may have a gap: %s", self._resource, cause, extra=fault.extra)
 
     async def _mark(self, old: str, new: str, *names: str) -> str:
         missing = await self._programs.run_script(_MARK, old, new, *names)

@@ -37,7 +37,7 @@ _MEASURE = 'stat -Lc %d "$1" "$(dirname "$1")"; du -Hsk "$1" | cut -f1; df -k --
 _MAKE_ROOM = f"""
 for place in "${{0%/}}" "$0/pg_wal" "$0"/pg_tblspc/*; do
     case $place in "$0"/pg_*) test -L "$place" || continue; place=$(readlink -f "$place") || continue ;; esac
-    test -d "$place{_OLD}" || continue
+    test -d "$place{_OLD}" && test ! "$place" -ef "$place{_OLD}" || continue
     test $(($(stat -fc '%a * 10 < %b' "$place{_OLD}"))) = 0 || find -H "$place{_OLD}" -mindepth 1 -delete || true
 done
 echo $(($(stat -fc '%a * %S' "$0/pg_wal/") >> 20))

@@ -143,10 +143,10 @@ class LocalServer:
         if not (is_known and self._postmaster.control.get(_IDENTIFIER)):
             await self._postmaster.inspect()
         facts = Facts(Mode.SILENT, self._postmaster.control.get(_IDENTIFIER, ""), notes.lineage)
-        if facts.system:
-            self._repair.watch_space()
         if not self._postmaster.is_running:
             return await self._observe_stopped(facts)
+        if not self.is_foreign:  # otherwise, an administrator may be using the old data
+            self._repair.watch_space()
         try:
             self._row = await self._programs.query(_STATE)
         except StepError:

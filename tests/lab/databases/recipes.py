@@ -9,6 +9,7 @@ from tests.lab.harness.guide import Step
 from tests.writecheck.databases import DatabaseStore, MariadbStore, PostgresqlStore, RedisStore
 
 VIRTUAL_IP = "192.0.2.104"
+HOLD_FILE = "/etc/postgresql/17/main/recovery.conf.pcmk"
 
 
 @dataclass(frozen=True)

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.databases.recipes import RECIPES
+from tests.lab.databases.recipes import HOLD_FILE, RECIPES
 from tests.lab.databases.scenario import Scenario
-from tests.lab.databases.test_paf_power_loss import HOLD_FILE
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import run
 

@@ -6,12 +6,10 @@ import time
 
 import pytest
 
-from tests.lab.databases.recipes import RECIPES, VIRTUAL_IP
+from tests.lab.databases.recipes import HOLD_FILE, RECIPES, VIRTUAL_IP
 from tests.lab.databases.scenario import Scenario
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import run
-
-HOLD_FILE = "/etc/postgresql/17/main/recovery.conf.pcmk"
 
 pytestmark = [pytest.mark.usefixtures("lab"), pytest.mark.timeout(1200)]
 

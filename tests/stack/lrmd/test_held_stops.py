@@ -12,7 +12,7 @@ from hashell.model.result_codes import ExecStatus
 from hashell.ra.agent_types import AgentId, AgentJob
 from hashell.ra.server_queries import CommandError
 from hashell.stack.lrmd import held_stops
-from tests.workloads.paf.test_holds import REASON
+from tests.workloads.paf.crashes import REASON
 
 STOPPED = OperationResult(0, ExecStatus.DONE)
 FAILED = OperationResult(1, ExecStatus.DONE, 'Unexpected state for instance "db" (returned 1)')

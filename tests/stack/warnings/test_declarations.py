@@ -48,7 +48,7 @@ def test_declared_health_checks_exist() -> None:
 
 
 def test_every_type_of_fault_is_reported_somewhere() -> None:
-    source = "".join(path.read_text() for part in ("stack", "agenttools") for path in (ROOT / part).rglob("*.py"))
+    source = "".join(path.read_text() for part in ("stack", "agenttools", "ra") for path in (ROOT / part).rglob("*.py"))
     assert [each for each in FaultId if not re.search(rf"Fault\(FaultId\.{each.name}\b|={each.name}\b", source)] == []
 
 

@@ -18,8 +18,7 @@ from hashell.workloads.paf.guard import release_beside_primary
 from hashell.workloads.paf.instance import Instance
 from tests.support.patience import wait_until
 from tests.workloads.paf.conftest import Site
-from tests.workloads.paf.test_guard import crash_standby, fill_disk, ignore
-from tests.workloads.paf.test_holds import REASON
+from tests.workloads.paf.crashes import REASON, crash_standby, fill_disk, ignore
 
 SYSTEMCTL = '#!/bin/sh\necho "$*" >>"$0.calls"\necho "ExecStartPre={ argv[]=hashell resource guard ; }"\n'
 

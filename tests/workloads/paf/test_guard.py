@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-from pathlib import Path
 
 import pytest
 
@@ -12,10 +11,7 @@ from hashell.workloads.paf.guard import guard_instance, release_beside_primary, 
 from hashell.workloads.paf.instance import Instance
 from tests.support.patience import wait_until
 from tests.workloads.paf.conftest import Site
-
-
-def ignore(_event: object) -> None:
-    pass
+from tests.workloads.paf.crashes import crash_standby, fill_disk, ignore
 
 
 def guard(instance: Instance, *, may_hold: bool = False) -> None:
@@ -83,19 +79,6 @@ def test_crashed_standby_is_recovered(site: Site) -> None:
     site.stop(node, "immediate")
     guard(node)
     assert node.read_state() == "shut down in recovery"
-
-
-def crash_standby(site: Site, *, is_mounted: bool = False) -> Instance:
-    node = site.clone(is_mounted=is_mounted)
-    site.follow(node)
-    site.stop(node, "immediate")
-    return node
-
-
-def fill_disk(instance: Instance, left: int = 0) -> Path:
-    filler = instance.datadir / "filler"
-    filler.write_bytes(bytes(shutil.disk_usage(instance.datadir).free - left))
-    return filler
 
 
 @pytest.mark.parametrize("may_hold", [True, False])

@@ -25,8 +25,8 @@ from hashell.stack.pengine import Role, WorkingSet, find_resource, schedule
 from hashell.status.dashboard.board_builder import build_board
 from hashell.workloads.paf.instance import Instance
 from tests.shell.runningcib import let_run
+from tests.workloads.paf.crashes import REASON
 
-REASON = 'Recovery template file "/etc/postgresql/17/main/recovery.conf.pcmk" is forbidden for PostgreSQL 12 and above'
 RESULTS = {"held": {"rc-code": "2", "exit-reason": REASON}, "standby": {"rc-code": "0"}, "primary": {"rc-code": "8"}}
 DOWN = {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down"}
 

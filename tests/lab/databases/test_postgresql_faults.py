@@ -47,6 +47,12 @@ def _find_last(host: Host, pattern: str) -> str:
     return "".join(re.findall(pattern, EventLog._read(host))[-1:])
 
 
+def _resume(process: subprocess.Popen[str]) -> bool:
+    """Continue a stopped process, and return whether it has exited."""
+    process.send_signal(signal.SIGCONT)
+    return process.poll() is not None
+
+
 class DiskCluster(Cluster):
     """Each node has a file system of its own for the database, with room for `max_wal_size` and many timelines."""
 
@@ -187,8 +193,9 @@ class Faults:
             try:
                 yield
                 self._restore()
-                process.send_signal(signal.SIGCONT)  # nsenter stops itself when a freeze stops its child
-                output, _ = process.communicate(timeout=_RECOVERY_SECONDS)
+                # nsenter stops itself when a freeze stops its child, and can do so late.
+                wait_for("the command's end", lambda: _resume(process), _RECOVERY_SECONDS)
+                output, _ = process.communicate()
             finally:
                 process.kill()
         assert "Traceback" not in output, output

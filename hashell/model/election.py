@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
 SET_ID = "hashell-elections"
 PREFIX = "current-election-"
+#: The name under which an agent writes its record. It repeats a change that a merge has discarded.
+CLIENT = "election"
 #: A private attribute per primitive, with the node's `Standing` as JSON.
 STANDING_PREFIX = "#standing-"
 #: A private attribute per primitive, with a verb and a token. The node's agent deletes it, and obeys.

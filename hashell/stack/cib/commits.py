@@ -49,6 +49,7 @@ class HeldChange:
     term: int
     needs_disk: bool = True  #: false for tickets, whose commands must not fail because of a disk
     tickets: tuple[str, ...] = ()
+    is_automatic: bool = False  #: no user has made it
 
 
 @dataclass(slots=True)

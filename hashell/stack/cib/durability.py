@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from lxml import etree
 
+from hashell.model import election
 from hashell.model.cib.document import CallOption
 from hashell.model.cib.version import CibVersion
 from hashell.model.cib_requests.processing import CibOutcome, CibRequest, operation_kind
@@ -23,6 +24,8 @@ from hashell.stack.wire.crmd.client_names import CONTROLLER_NAMES
 ADOPTION_PING = 2_000_000_000  # the ping id that asks whether the peers have adopted this node's CIB
 #: Clients that write during a failover, which must not depend on a disk. Agents call crm_attribute when they promote.
 _FAILOVER_CLIENTS = (*CONTROLLER_NAMES, "crm_attribute")
+#: Clients whose changes no user needs to repeat if a merge discards them.
+_AUTOMATIC_CLIENTS = (*CONTROLLER_NAMES, election.CLIENT)
 
 
 class Durability:
@@ -73,7 +76,7 @@ class Durability:
         effects = self._follow_term(element, before, after)
         if request.is_update and request.is_full_replace:
             effects += self._finish_merge(previous, request.source or "", is_replaced=outcome.config_changed)
-        elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
+        elif outcome.config_changed and element.get("cib_clientname") not in _AUTOMATIC_CLIENTS:
             self._is_provisional |= not self.commits.partition.has_majority
         writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
         if writes or before[:2] != after[:2] or was_provisional != self._is_provisional:
@@ -130,7 +133,8 @@ class Durability:
             patch = etree.Element("diff") if outcome.patch is None else outcome.patch
             if outcome.patch is None:
                 patch.extend(self.tickets.build_revocation_checks(tickets))
-            return self.commits.hold(HeldChange(reply, patch, version.admin_epoch, needs_disk, tickets))
+            is_automatic = element.get("cib_clientname") in _AUTOMATIC_CLIENTS
+            return self.commits.hold(HeldChange(reply, patch, version.admin_epoch, needs_disk, tickets, is_automatic))
         return self._clients.send(element, reply)
 
     def _release(self, change: HeldChange) -> list[Effect]:
@@ -139,7 +143,8 @@ class Durability:
             return self._clients.deliver(change.reply)
         if caveat := change.reply.get(messages.CAVEAT):
             effects.append(LogLine("warning", f"a CIB change is in effect but may be lost: {caveat}"))
-        if change.needs_disk and not self._is_provisional and not self.commits.partition.has_majority:
+        is_edit = change.needs_disk and not change.is_automatic
+        if is_edit and not self._is_provisional and not self.commits.partition.has_majority:
             self._is_provisional = True  # it was applied before this node noticed that it was cut off
             effects.append(self.write())
         return effects + self._clients.deliver(change.reply)

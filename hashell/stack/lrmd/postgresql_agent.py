@@ -11,7 +11,7 @@ import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
-from hashell.model.election import Standing, count_copies
+from hashell.model.election import CLIENT, Standing, count_copies
 from hashell.model.faults import Fault, FaultId
 from hashell.model.operation import OperationResult
 from hashell.model.replica_state import Answer, State
@@ -110,7 +110,7 @@ class _Host:
         self._postmaster = Postmaster(programs, job.resource, self._logfile)
         memory = Memory(settings.state_dir / "postgresql" / f"{self._name}.json", programs.datadir)
         self._server = LocalServer(self._node, programs, self._postmaster, memory)
-        cib = CibClient(settings, "postgresql", with_history=False, on_diff=lambda _: self._link.handle_change())
+        cib = CibClient(settings, CLIENT, with_history=False, on_diff=lambda _: self._link.handle_change())
         self._link: ElectionLink = ElectionLink(self._name, self._node, cib, AttrdClient(settings, "lrmd", timeout=5.0))
         self.instance = Instance(self._node, Standing((), 0), 1, self._server, self._link)
         self._role_file = files / "role"

@@ -11,7 +11,7 @@ from collections.abc import Callable, Coroutine
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
-from hashell.model.election import Standing, count_copies
+from hashell.model.election import CLIENT, Standing, count_copies
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.postgresql.state_machine import Instance, Role
@@ -31,7 +31,7 @@ _SUCCESSES = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED)
 
 
 def _open_link(executor: Process, loop: ExecutorLoop) -> election_link.ElectionLink:
-    cib = CibClient(NodeSettings(), "postgresql", with_history=False, on_diff=lambda _: link.wake())
+    cib = CibClient(NodeSettings(), CLIENT, with_history=False, on_diff=lambda _: link.wake())
     attach_client(cib, executor.node, executor, loop)
     link = election_link.ElectionLink(REPLICATED, executor.node.name, cib, SimulatedAttrdClient(executor, 5.0))
     return link

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model import election
 from hashell.model.cib import patchset
 from hashell.model.cib.document import Rc
 from hashell.model.text.xml_format import compact, parse
@@ -143,6 +144,19 @@ def test_merely_outdated_configuration_is_not_reported(net):
     net.create(net["n1"], "db")
     net.join("n1", "n2", "n3")
     assert has(net["n3"].core.document, "db") and not any(node.discarded for node in net.all.values())
+
+
+@pytest.mark.parametrize(("client", "is_reported"), [(election.CLIENT, False), ("cibadmin", True)])
+def test_lost_record_of_an_isolated_agent_is_not_reported(net, client, is_reported):
+    isolated = net["n3"]
+    net.form("n3")
+    isolated.ask(isolated.client(client), "cib_create", '<cluster_property_set id="alone"/>', cib_section="crm_config")
+    net.wait(COMMIT_SECONDS + 1)
+    assert isolated.core.document.find(".//*[@id='alone']") is not None
+    net.form("n1", "n2")
+    net.create(net["n1"], "db")
+    net.join("n1", "n2", "n3")
+    assert has(isolated.core.document, "db") and bool(isolated.discarded) == is_reported
 
 
 def test_held_change_that_a_merge_undoes_fails(net):

@@ -559,6 +559,8 @@ def test_target_is_notified_if_it_booted_after_its_reboot_was_requested(action: 
     bus.run(2)
     if was != "there":
         target.history.ops.clear()
+    if was == "off":
+        target._process = Process("n3 after its boot")
     if was == "cut off":
         bus.apply("n3", target.members(["n3"], [], ["n1", "n2"], bus.at()))
         bus.apply("n3", target.members(["n1", "n2", "n3"], ["n1", "n2"], [], bus.at(), ["n1", "n2"]))

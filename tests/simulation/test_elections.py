@@ -126,7 +126,7 @@ def test_one_of_two_listed_standbys_is_not_promoted_until_the_other_answers():
     run.perform("fault dead_host node=n1 wait=30")
     assert not run.list_primaries()
     run.perform("serve")
-    assert run.cluster.writer.is_served
+    assert run.wait_until(lambda: run.cluster.writer.is_served, 2.0)  # the writer's next attempt
 
 
 @pytest.mark.parametrize("fault", ["power_loss node=n2", "crashed_server node=n2", "killed_daemon node=n2 daemon=lrmd"])

@@ -36,11 +36,11 @@ class Archive:
 
     def __init__(self, programs: Programs, postmaster: Postmaster) -> None:
         self._programs, self._postmaster, self._resource = programs, postmaster, base_name(postmaster.resource)
-        self.start: int | None = None  #: the offset from which the archive may lack WAL, by the last primary's word
+        self.start: int | None = None  #: the offset from which the archive may lack WAL, as the last primary reported
         self.forget()
 
     def forget(self) -> None:
-        """Begin anew with the next run of the server."""
+        """Discard the progress, which applies to one run of the server."""
         self._due: list[str] | None = None  # the inherited files that the archiver has yet to get
         self._refused: dict[str, int] = {}  # by inherited file, the archiver's count of successes at its failure
         self._retried: set[str] = set()

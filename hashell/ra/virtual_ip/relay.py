@@ -36,7 +36,7 @@ class SynRelay:
     """Keeps the SYN segments for one address until another host announces it. Raises OSError without CAP_NET_RAW."""
 
     def __init__(self, address: bytes, interface: str) -> None:
-        self._address = address
+        self._address, self._interface = address, interface
         self._packets: dict[bytes, bytes] = {}  # by the client's address and the ports
         self._socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK, 0)
         try:
@@ -50,19 +50,19 @@ class SynRelay:
         try:
             with suppress(OSError):  # also the timeout; the clients then retry by themselves
                 async with asyncio.timeout(_SECONDS):
-                    interface, hardware = await self._collect()
+                    hardware = await self._collect()
                 for packet in self._packets.values():
-                    self._socket.sendto(packet, (interface, _IPV4, 0, 0, hardware))
+                    self._socket.sendto(packet, (self._interface, _IPV4, 0, 0, hardware))
         finally:
             await asyncio.to_thread(self._socket.close)  # takes up to 20 ms
 
-    async def _collect(self) -> tuple[str, bytes]:
-        """Return the interface and hardware address of the address's new host."""
+    async def _collect(self) -> bytes:
+        """Return the hardware address of the address's new host."""
         loop = asyncio.get_running_loop()
         while True:
-            packet, (interface, protocol, kind, _, hardware) = await loop.sock_recvfrom(self._socket, _LONGEST_HEADERS)
+            packet, (_, protocol, kind, _, hardware) = await loop.sock_recvfrom(self._socket, _LONGEST_HEADERS)
             if protocol == _ARP and kind != socket.PACKET_OUTGOING and packet[14:18] == self._address:
-                return interface, hardware
+                return bytes(hardware)
             if protocol == _IPV4 and kind == socket.PACKET_HOST and packet[16:20] == self._address:
                 self._keep(packet)
             await asyncio.sleep(0)  # a flood must not starve the executor

@@ -76,7 +76,7 @@ class ElectionLink:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(_WATCH_PAUSE if is_watching else end - now):
                     await self._changed.wait()
-            if is_watching and await self._have_peers_changed():
+            if not is_watching or await self._have_peers_changed():
                 break
         self._changed.clear()
 

@@ -29,7 +29,6 @@ from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import find_data_violations, find_violations
 
 _STACKS = {stack.name: stack for stack in (Hashell, Pacemaker, Patroni, SlowLoopPatroni)}
-_DEFAULT_STACKS = (Hashell.name, Pacemaker.name, Patroni.name)
 _CLIENT_SCRIPT = Path(__file__).parents[1] / "writecheck/libpq_client.py"
 #: Every stack's client gets these. Without the timeouts, libpq would wait for a lost host instead of trying the next.
 _PARAMETERS = (
@@ -39,6 +38,14 @@ _PARAMETERS = (
 _SWITCHOVER, _LOADED_SWITCHOVER = "switchover", "switchover under load"
 _KILLED, _POWER_LOSS, _DEAD_CONTROLLER = "process killed", "power loss", "dead controller"
 _FAULTS = (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS, _DEAD_CONTROLLER)
+#: Pacemaker waits for an operator beside a dead controller. Patroni uses none, so that fault is a power loss for it,
+#: and its slow loop gains only in that row.
+_STACK_FAULTS = {
+    Hashell.name: _FAULTS,
+    Pacemaker.name: (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS),
+    Patroni.name: (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS),
+    SlowLoopPatroni.name: (_POWER_LOSS,),
+}
 #: pgbench's scale factor, its number of clients, and the transactions that it commits before a switchover.
 _LOAD_SCALE, _LOAD_CLIENTS, _LOAD_TRANSACTIONS = 5, 4, 2000
 #: How long a client may hang before the wait for it ends.
@@ -250,7 +257,7 @@ def _wait_in_server(host: Host, condition: str) -> bool:
 _Results = dict[str, dict[str, list[_Outage]]]
 
 
-def main(runs: int = 5, stacks: Collection[str] = _DEFAULT_STACKS, faults: Collection[str] = _FAULTS) -> int:
+def main(runs: int = 5, stacks: Collection[str] = tuple(_STACKS), faults: Collection[str] = _FAULTS) -> int:
     """Measure the faults on each of the stacks, and print the tables."""
     if why := peerlab.missing():
         print(f"skipped the PostgreSQL benchmark: {why}")
@@ -266,8 +273,8 @@ def main(runs: int = 5, stacks: Collection[str] = _DEFAULT_STACKS, faults: Colle
 
 
 def _measure_stack(kind: type[Stack], runs: int, wanted: Collection[str]) -> Iterator[tuple[str, _Outage]]:
-    """Yield the outage of each fault in each run, without the faults after which the stack waits for an operator."""
-    faults = [fault for fault in _FAULTS if fault in wanted and (kind.is_self_healing or fault != _DEAD_CONTROLLER)]
+    """Yield the outage of each of the stack's faults in each run."""
+    faults = [fault for fault in _STACK_FAULTS[kind.name] if fault in wanted]
     if not faults:
         return
     delays = [(run + 0.5) / runs * kind.check_seconds for run in range(runs)]
@@ -327,11 +334,14 @@ def _format_outages(results: _Results) -> Iterator[str]:
 
 
 def _format_returns(results: _Results) -> Iterator[str]:
-    returns = {stack: _list_seconds(outages.get(_POWER_LOSS, []), "streaming") for stack, outages in results.items()}
+    returns = {
+        f"{fault}, {stack}": _list_seconds(results[stack].get(fault, []), "streaming")
+        for fault, stack in product((_POWER_LOSS, _DEAD_CONTROLLER), results)
+    }
     if any(returns.values()):
         yield "\nseconds from the boot of a primary that has lost power until it streams, without a command"
         yield _format_titles("median")
-        yield from (_format_row(f"return, {stack}", seconds) for stack, seconds in returns.items() if seconds)
+        yield from (_format_row(f"return: {row}", seconds) for row, seconds in returns.items() if seconds)
 
 
 if __name__ == "__main__":

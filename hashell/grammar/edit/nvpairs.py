@@ -100,8 +100,9 @@ def find_setting_owner(cib: Cib, resource: str, name: str, tag: str = "instance_
     """
     element = cib.resource(resource)
     for primitive in element.iterfind("primitive") if tag == "instance_attributes" else ():
-        is_on_clone = find_pair(element, tag, name) is not None and find_pair(primitive, tag, name) is None
-        if name.startswith(profile_of(cib.query.agent(primitive)).open_prefixes) and not is_on_clone:
+        prefixes = profile_of(cib.query.agent(primitive)).open_prefixes
+        is_new_setting = name.startswith(prefixes) and find_pair(element, tag, name) is None
+        if is_new_setting or (prefixes and find_pair(primitive, tag, name) is not None):
             return primitive.get("id", "")
     return resource
 

@@ -18,6 +18,7 @@ NONE = "installed postgresql-17\n"
 EMPTY = f"{NONE}instance 17/main\nport 5432\ndatadir {DATADIR}\nsize 100\n"
 FIRST, SECOND = f"{EMPTY}data yes\nsystem 1\n", f"{EMPTY}data yes\nsystem 2\n"
 STANDBY = f"{FIRST}standby yes\n"
+PROBES = ("pg_lsclusters", "mountpoint", "ra info")
 PAF = """<clone id="ha"><primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone>
 <primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
 <instance_attributes id="a"><nvpair id="b" name="ip" value="192.0.2.99"/></instance_attributes></primitive>"""
@@ -43,7 +44,7 @@ def build_job(*instances, files=None, resources="", nodes="", votes=3, **given):
     contents = {f"{CONFDIR}/{name}".replace(f"{CONFDIR}//", "/"): text.encode() for name, text in (files or {}).items()}
     listing = {"/conf.d/*.conf": "".join(f"file {path}\n" for path in contents if "/conf.d/" in path)}
     hosts = [
-        Host(f"node{number}", {"pg_lsclusters": each, "mountpoint": each} | listing, contents if number == 1 else {})
+        Host(f"node{number}", dict.fromkeys(PROBES, each) | listing, contents if number == 1 else {})
         for number, each in enumerate(instances, 1)
     ]
     sections = f"<nodes>{nodes}</nodes><resources>{resources}</resources>"
@@ -72,6 +73,7 @@ def test_supported_layout_is_accepted(instances):
         ((FIRST.replace("17", "19"), "", ""), {}, "unsupported-feature"),
         ((FIRST, EMPTY.replace("17", "16"), NONE), {}, "unsupported-feature"),
         ((STANDBY, NONE, NONE), {}, "unsupported-feature"),
+        ((FIRST, NONE, f"{NONE}lacks agent"), {}, "unsupported-feature"),
         ((FIRST, f"{NONE}free 100", NONE), {}, "cannot-write"),
         ((NONE,) * 3, {"read_ip": "192.0.2.104"}, "conflicting-arguments"),
         ((NONE,) * 3, {"read_ip": "192.0.2.99"}, "address-in-use"),

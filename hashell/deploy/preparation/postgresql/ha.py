@@ -41,6 +41,7 @@ install -d -o postgres -g postgres -m 700 "$old"
 find -H {data} -mindepth 1 -maxdepth 1 -exec mv -t "$old" {{}} +
 """
 _MOVE_OVERRIDES = f"cd {{data}} && cat postgresql.auto.conf >>{ADOPTED} && sync {ADOPTED} && : >postgresql.auto.conf"
+_FIND_AGENT = "! command -v hashell >/dev/null || hashell ra info ocf:hashell:postgresql >/dev/null || echo lacks agent"
 
 
 class PostgresqlHa(Postgresql):
@@ -122,6 +123,10 @@ class PostgresqlHa(Postgresql):
             message = f"postgresql-ha needs three to five nodes, or two and a voter, but the cluster has {len(names)}"
             hint = "see docs/operate/quorum.md" if len(names) < 3 else f"follow {self.page}, and ban the other nodes"
             yield problem(message, hint, reason="unsupported-feature")
+        facts = self.site.map_nodes(lambda node: Facts.read(node.host, _FIND_AGENT)) if self.query else {}
+        if older := [name for name, each in facts.items() if each.get("lacks")]:
+            message = f"the release of hashell on {', '.join(older)} has no agent ocf:hashell:postgresql"
+            yield problem(message, "upgrade it first; see docs/operate/upgrading.md", reason="unsupported-feature")
         yield from super()._check_nodes(names)
 
     def _find_obstacle(self, name: str, instance: Facts) -> str:

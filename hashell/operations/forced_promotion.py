@@ -92,7 +92,15 @@ def _override_election(cib: Cib, board: Board, clone: str, primitive: str, node:
         raise failed(message, remedy, reason="resource-running")
     if running and node not in running:
         raise failed(f"{clone} is not running on {node}", f"see `why {clone} {node}`", reason="resource-not-running")
-    record = election.override_record(election.read_record(cib.root, primitive), node, os.urandom(6).hex())
+    former = election.read_record(cib.root, primitive)
+    if former and former.is_decisive(running) and not former.is_decisive({node}):
+        holder = min(former.members.intersection(running) - {node})
+        message = f"{holder} may have the last commits of {clone} and is running it, so no write needs to be lost"
+        remedy = (
+            f"`status` shows whether it is still starting; if its data is unusable, first run: node standby {holder}"
+        )
+        raise failed(message, remedy, reason="resource-running")
+    record = election.override_record(former, node, os.urandom(6).hex())
     pair = election.find_pair(cib.root, primitive)
     if pair is None:
         options, name = cib.section("crm_config"), election.PREFIX + primitive

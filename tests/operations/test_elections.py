@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from lxml import etree
 
 from hashell.authoring.record_keeping import is_same_configuration
 from hashell.grammar.editable_cib import Cib
@@ -12,6 +13,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.election import read_record
 from hashell.model.secrets import redact_configuration, redact_value
 from hashell.operations.actions import Action
+from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
 from tests.operations.elections import ALL, CLONE, RECORD, SERVER, get_record, run_database, site, write_record
@@ -34,6 +36,11 @@ def test_a_setting_is_changed_through_the_clone(site: Site) -> None:
     assert "not known" not in site.hashell("configure", "verify").err
     site.run("resource", "param", "db", "delete", "conf.work_mem")
     assert read_parameters(site).keys() == {"bindir", "datadir", "hba.10"}
+
+
+def test_a_parameter_of_the_primitive_is_changed_through_the_clone(site: Site) -> None:
+    site.run("-y", "resource", "param", "db", "set", "bindir", "/elsewhere")
+    assert read_parameters(site)["bindir"] == "/elsewhere"
 
 
 @pytest.mark.parametrize(
@@ -229,7 +236,6 @@ ALONE = RECORD._replace(standbys=frozenset(), copies=0)
         (None, ALL, "no record names the node", "force-promote db node1"),
         (ALONE, "node2 node3", "node1, was writing alone", "node online node1"),
         (RECORD, "node2", "waits for node1 or for node3", "node online node3"),
-        (RECORD, "node2 node3", "waits for the server on node2 and node3", "force-promote db node2"),
     ],
 )
 def test_a_missing_primary_is_explained_from_the_record(site: Site, record, running, cause, remedy) -> None:
@@ -237,6 +243,17 @@ def test_a_missing_primary_is_explained_from_the_record(site: Site, record, runn
     why = site.hashell("why", "db").out
     assert cause in why and remedy in why and "last resort" in why and "promotion score" not in why
     assert cause in site.hashell("status").out
+
+
+def test_no_commit_is_given_up_until_the_starting_servers_are_in_standby(site: Site) -> None:
+    run_database(site, RECORD, "node2 node3")
+    why = site.hashell("why", "db").out
+    assert "waits for the server on node2 and node3" in why and "force-promote" not in why
+    error = refuse(site, "-y", "resource", "force-promote", "db", "node2")
+    site.run(*error.partition("first run: hashell ")[2].rstrip(")\n").split())
+    site.path.write_bytes(etree.tostring(cib_after_transition(site.cib())))
+    assert "force-promote db node2" in site.hashell("why", "db").out
+    assert read_record(Action("force-promote", "db", "node2").predict(site.cib()), "pg").members == {"node2"}
 
 
 def test_a_lone_primary_is_a_problem(site: Site) -> None:

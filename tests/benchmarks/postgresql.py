@@ -1,4 +1,4 @@
-"""How long PostgreSQL commits stop in a switchover and after faults, beside Pacemaker and Patroni.
+"""How long PostgreSQL commits stop in a switchover and after faults, beside Patroni or, on request, Pacemaker.
 
 In each run, one cluster goes through all faults under the write checker. A stack that heals itself keeps that cluster
 for the next run. The runs' faults are spread evenly over the interval of the stack's checks. To measure some rows only,
@@ -29,6 +29,7 @@ from tests.writecheck.history import Attempt, Failover
 from tests.writecheck.verdict import find_data_violations, find_violations
 
 _STACKS = {stack.name: stack for stack in (Hashell, Pacemaker, Patroni, SlowLoopPatroni)}
+_DEFAULT_STACKS = (Hashell.name, Patroni.name, SlowLoopPatroni.name)
 _CLIENT_SCRIPT = Path(__file__).parents[1] / "writecheck/libpq_client.py"
 #: Every stack's client gets these. Without the timeouts, libpq would wait for a lost host instead of trying the next.
 _PARAMETERS = (
@@ -38,11 +39,11 @@ _PARAMETERS = (
 _SWITCHOVER, _LOADED_SWITCHOVER = "switchover", "switchover under load"
 _KILLED, _POWER_LOSS, _DEAD_CONTROLLER = "process killed", "power loss", "dead controller"
 _FAULTS = (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS, _DEAD_CONTROLLER)
-#: Pacemaker waits for an operator beside a dead controller. Patroni uses none, so that fault is a power loss for it,
-#: and its slow loop gains only in that row.
+#: Beside a dead controller, Pacemaker waits for an operator, and in a switchover PAF may elect another standby.
+#: Patroni uses no controller, so that fault is a power loss for it, and its slow loop gains only in that row.
 _STACK_FAULTS = {
     Hashell.name: _FAULTS,
-    Pacemaker.name: (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS),
+    Pacemaker.name: (_KILLED, _POWER_LOSS),
     Patroni.name: (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS),
     SlowLoopPatroni.name: (_POWER_LOSS,),
 }
@@ -257,7 +258,7 @@ def _wait_in_server(host: Host, condition: str) -> bool:
 _Results = dict[str, dict[str, list[_Outage]]]
 
 
-def main(runs: int = 5, stacks: Collection[str] = tuple(_STACKS), faults: Collection[str] = _FAULTS) -> int:
+def main(runs: int = 5, stacks: Collection[str] = _DEFAULT_STACKS, faults: Collection[str] = _FAULTS) -> int:
     """Measure the faults on each of the stacks, and print the tables."""
     if why := peerlab.missing():
         print(f"skipped the PostgreSQL benchmark: {why}")

@@ -104,6 +104,7 @@ class Standing(NamedTuple):
     end: Position | None = None  #: where its log ends, while it receives from nobody
     ballot: str = ""  #: the election for which `end` is its answer
     is_final: bool = False  #: `end` is that of a primary that has stopped cleanly
+    is_archived: bool = False  #: that primary has left no file to archive
     is_diverged: bool = False
     lead: Lead | None = None
     done: str = ""  #: the token of the last order that it has carried out

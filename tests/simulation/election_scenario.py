@@ -14,7 +14,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
-from hashell.model.election import Record, Standing
+from hashell.model.election import Record, Standing, count_copies
 from hashell.model.operation import OperationResult
 from hashell.model.result_codes import OcfCode
 from hashell.ra.agent_types import AgentId, AgentJob
@@ -64,7 +64,8 @@ class _Link(ElectionLink):
     async def read(self) -> View:
         member = self._member
         nodes = frozenset(node.name for node in self._scenario.cluster.nodes.values())
-        return View(member.record, member.peers, nodes, member.online, member.has_quorum, True)
+        copies = count_copies(len(nodes))
+        return View(member.record, member.peers, nodes, member.online, member.has_quorum, True, copies)
 
     async def take_order(self) -> str:
         return ""
@@ -73,7 +74,7 @@ class _Link(ElectionLink):
         await asyncio.sleep(0.002)
         self._member.standing, self._member.is_eligible = standing, is_eligible
 
-    async def commit(self, former: Record | None, record: Record) -> None:
+    async def commit(self, former: Record | None, record: Record, *, is_patient: bool = False) -> None:
         scenario, member = self._scenario, self._member
         for expected in (former, record):  # A change can take effect although its reply is lost.
             await asyncio.sleep(scenario.random.choice((0.005, 0.005, 0.05, 0.3)))
@@ -170,8 +171,8 @@ class ElectionScenario:
 
         if action != "monitor":
             self.cluster.note(f"{action} on {member.node.name}")
-        member.action, params = action, {"CRM_meta_clone_max": str(len(self._members))}
-        member.node.machine.run(AgentJob(_AGENT, REPLICATED, action, 120.0, params=params), done)
+        member.action = action
+        member.node.machine.run(AgentJob(_AGENT, REPLICATED, action, 120.0), done)
 
     def _start_executor(self, member: _Member) -> None:
         node = member.node

@@ -20,6 +20,7 @@ DEAD_DEVICE = "fault bad_fence_device failing=1 hanging=0 seconds=1000 wait=0"
 LYING_DEVICE = "fault lying_fence_device wait=0"
 ISOLATION = "fault isolation node=n1 seconds=1000 wait=0"
 VOTER = "nodes=2 voters=1"
+LONG_TOKEN = "nodes=4 fencing=two_levels"  #: the layout of `SlowRing`
 
 
 class Database(Run):
@@ -49,6 +50,10 @@ class Database(Run):
         return self.cluster.judge.coverage[event]
 
 
+class SlowRing(Database):
+    token = 30_000
+
+
 def start(layout="nodes=3"):
     """Return a database with full redundancy, whose primary is on n1."""
     return start_shared(layout)
@@ -56,7 +61,7 @@ def start(layout="nodes=3"):
 
 @shared_start
 def start_shared(layout):
-    run = Database(f"{layout} replication=postgresql")
+    run = (SlowRing if layout == LONG_TOKEN else Database)(f"{layout} replication=postgresql")
     run.cluster.slow = 0.0
     run.cluster.judge.coverage.clear()
     return run
@@ -145,6 +150,56 @@ def test_an_election_is_repeated_after_its_winner_has_failed(fault, moment):
     run.perform(f"fault {fault} wait=5", "serve")
     assert run.cluster.writer.is_served
     run.perform("recover")
+
+
+@pytest.mark.parametrize("needs_ballot", [False, True])
+def test_a_promotion_outwaits_a_long_stall_of_the_ring(needs_ballot):
+    run = start(LONG_TOKEN)
+    run.server("n2").is_link_broken = needs_ballot
+    run.perform("operation move subject=database node=n2 wait=0")
+    assert run.wait_until(lambda: run.record().ballot if needs_ballot else run.server("n2").primary)
+    run.server("n2").is_link_broken = False
+    run.perform("fault dead_host node=n4 wait=0")
+    assert run.wait_for_successor(120.0) and not run.count("agent failures")
+    run.perform("recover")
+
+
+def test_the_standbys_keep_running_during_a_long_token_timeout():
+    run = start(LONG_TOKEN)
+    lives = [run.server(name)._life for name in ("n2", "n3", "n4")]
+    run.perform("fault dead_host node=n1 wait=0")
+    assert run.wait_for_successor(150.0)
+    assert lives == [run.server(name)._life for name in ("n2", "n3", "n4")]
+
+
+def test_a_new_clone_max_changes_the_copies_of_the_running_primary():
+    run = start("nodes=5")
+    run.cluster.judge.touch(*run.cluster.net.members)  # one of them loses its instance
+    for instances, copies in ((4, 1), (5, 2)):
+        pair = f'<nvpair id="clone-max" name="clone-max" value="{instances}"/>'
+        run.cluster.configure(1, "resources", f'<meta_attributes id="database-meta">{pair}</meta_attributes>')
+        assert run.wait_until(lambda copies=copies: run.record("n1").copies == copies == run.server("n1").rule[1])
+    assert not run.count("promotions")
+
+
+def test_a_standby_is_not_trusted_with_an_unknown_end_of_the_log(monkeypatch):
+    """The first look after the promotion gets no answer, and the only remaining standby lags."""
+    goals, promote = [], SimulatedServer.promote
+
+    async def promote_silently(server, *arguments, **options):
+        async def observe():
+            del server.observe
+            return Facts(Mode.SILENT)
+
+        await promote(server, *arguments, **options)
+        server.observe = observe
+        goals.append(server._postgres.offset)
+
+    run = start()
+    monkeypatch.setattr(SimulatedServer, "promote", promote_silently)
+    run.perform("fault dead_host node=n1 wait=0")
+    assert run.wait_for_successor() and run.wait_until(lambda: len(run.record().standbys) == 1)
+    assert run.server(run.record().primary).host.instance._list._goal >= goals[0]
 
 
 @pytest.mark.parametrize("gaps", ["1,1,1", "60,1,1", "1,60,1"])
@@ -253,7 +308,7 @@ def test_a_standby_that_has_exceeded_its_slot_is_copied():
 # -- when fencing does not succeed ---------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("layout", ["nodes=3", VOTER])
+@pytest.mark.parametrize("layout", ["nodes=3", VOTER, "nodes=3 fencing=two_levels"])
 @pytest.mark.parametrize("fault", [ISOLATION, "fault dead_host node=n1 wait=0"])
 def test_the_database_fails_over_while_the_fence_device_is_dead(layout, fault):
     run = start(layout)

@@ -45,6 +45,15 @@ class Archive:
         self._refused: dict[str, int] = {}  # by inherited file, the archiver's count of successes at its failure
         self._retried: set[str] = set()
 
+    @property
+    def is_handed_over(self) -> bool:
+        """Whether this primary's archiver has got all inherited files."""
+        return self._due == [] and not self._refused
+
+    def inherit_nothing(self) -> None:
+        """Offer no old file, because the predecessor has archived them all, and the archive might refuse them."""
+        self._due = []
+
     async def maintain(self, end: Position, slot: int | None, size: int) -> None:
         """Take a primary's next step, and update `start`. `size` is that of a segment. Raises StepError."""
         if self._due is None:

@@ -49,6 +49,8 @@ class End(NamedTuple):
 class Server(Protocol):
     """One PostgreSQL instance. Each method may raise StepError, and is safe to interrupt."""
 
+    is_archived: bool  #: the last clean stop of a primary has left no file to archive
+
     async def observe(self) -> Facts: ...
 
     async def start(self, *, as_primary: bool = False) -> None:
@@ -60,14 +62,17 @@ class Server(Protocol):
     async def follow(self, source: Standing | None) -> None:
         """Make a standby receive from a node, or from nobody. This takes effect later."""
 
+    async def can_reach(self, peer: Standing) -> bool:
+        """Return whether another node's server answers."""
+
     async def read_end(self) -> End | None:
         """Return where a standby's log ends now, or None while that is unknown."""
 
     async def is_detached(self) -> bool:
         """Return whether a standby receives nothing, and will not until the next `follow`."""
 
-    async def promote(self, timeline: int, standbys: Collection[str], copies: int) -> None:
-        """Promote a standby to at least this timeline, with this rule for commits."""
+    async def promote(self, timeline: int, standbys: Collection[str], copies: int, *, is_archived: bool) -> None:
+        """Promote a standby to at least this timeline, with this rule for commits. `is_archived` is of its source."""
 
     async def require(self, standbys: Collection[str], copies: int) -> int:
         """Make commits wait for so many of these standbys. Return an offset beyond all that did not."""
@@ -95,6 +100,7 @@ class View(NamedTuple):
     online: frozenset[str]
     has_quorum: bool
     is_managed: bool
+    copies: int  #: the number of standbys that a commit should wait for
 
 
 class Cluster(Protocol):
@@ -117,5 +123,8 @@ class Cluster(Protocol):
     async def publish(self, standing: Standing | None, *, is_eligible: bool) -> None:
         """Publish this node's standing, and whether the scheduler may promote it."""
 
-    async def commit(self, former: Record | None, record: Record) -> None:
-        """Replace the record if it is `former`, and return once `record` is the committed one. They may be equal."""
+    async def commit(self, former: Record | None, record: Record, *, is_patient: bool = False) -> None:
+        """Replace the record if it is `former`, and return once `record` is the committed one. They may be equal.
+
+        A patient commit outwaits a stall of the ring, which lasts a token timeout. A step must not block for so long.
+        """

@@ -34,6 +34,7 @@ for name in standby.signal recovery.signal backup_label; do test ! -e $name || e
 test ! -s postmaster.opts || read -r options <postmaster.opts || options=${{options:-unreadable}}
 case $options in '' | *--config_file=*) ;; *) echo "has run elsewhere: yes" ;; esac
 test ! -e backup_label || ! grep -qsx 'LABEL: {COPY_LABEL}' backup_label || echo "is a copy: yes"
+for file in pg_wal/archive_status/*.ready; do test ! -e "$file" || echo "has files to archive: yes"; break; done
 echo "free: $(stat -fc '%a %S' pg_wal/)"
 pg_controldata . || true
 """

@@ -82,9 +82,9 @@ class Programs:
             await self.run(*self._psql, *self._local, conninfo, "-c", sql, env=self._client, seconds=seconds)
         ).strip()
 
-    async def ask_peer(self, peer: Standing, sql: str) -> str:
+    async def ask_peer(self, peer: Standing, sql: str, seconds: float = 120.0) -> str:
         conninfo = f"{self.build_conninfo(peer)} dbname=postgres"
-        return (await self.run(*self._psql, "-d", conninfo, "-c", sql, seconds=120.0)).strip()
+        return (await self.run(*self._psql, "-d", conninfo, "-c", sql, seconds=seconds)).strip()
 
     def build_conninfo(self, peer: Standing) -> str:
         """Return the libpq parameters for another node. They notice a dead link within seconds."""

@@ -44,6 +44,7 @@ echo $(($(stat -fc '%a * %S' "$0/pg_wal/") >> 20))
 """
 #: Seconds between two looks at the free space, and the MiB without which a standby cannot begin a WAL segment.
 _SPACE_SECONDS, _LEAST_MIB = 5.0, 32
+_ERROR_SECONDS = 10.0
 
 
 class Repair:
@@ -53,6 +54,7 @@ class Repair:
         self._process: RunningProcess | None = None
         self._activity = ""
         self.error = ""  #: why the last repair has failed
+        self._failed_at = 0.0
         self._watch: asyncio.Task[None] | None = None
         self._watched_at = time.monotonic()
         self.is_full = False  #: the WAL's file system was, at the last look
@@ -65,6 +67,11 @@ class Repair:
         """Return a clause for the running repair, with the progress that its program has printed."""
         shares = re.findall(r"kB \((\d+)%\)", self._process.stderr.text()[-1000:]) if self._process else []
         return f"it is being {self._activity}" + (f" ({shares[-1]}%)" if shares else "")
+
+    def expire_error(self) -> None:
+        """Forget a failure that the server has outlived, once the command that ordered the repair has read it."""
+        if time.monotonic() > self._failed_at + _ERROR_SECONDS:
+            self.error = ""
 
     async def cancel(self) -> None:
         for task in (self._watch, self._task):
@@ -93,7 +100,7 @@ class Repair:
             try:
                 await work
             except StepError as error:
-                self.error = f"{FAILED_REPAIR}{activity}: {error}"
+                self.error, self._failed_at = f"{FAILED_REPAIR}{activity}: {error}", time.monotonic()
 
         if self._watch is not None:
             self._watch.cancel()

@@ -19,12 +19,11 @@ from hashell.ra.postgresql.archive import Archive, read_offset
 from hashell.ra.postgresql.files import Configuration, Memory
 from hashell.ra.postgresql.interfaces import End, Facts, Mode, StepError
 from hashell.ra.postgresql.postmaster import Postmaster
-from hashell.ra.postgresql.programs import Programs
+from hashell.ra.postgresql.programs import SECONDS, Programs
+from hashell.ra.postgresql.slots import ARCHIVE_SLOT, SLOT_PREFIX, name_slot, plan_calls
 
 #: The rule of a standby, so that one that is promoted by hand acknowledges nothing.
 _NOBODY = '"hashell nobody"'
-_SLOT_PREFIX = "hashell_"
-_ARCHIVE_SLOT = f"{_SLOT_PREFIX}_archive"
 _IDENTIFIER = "Database system identifier"
 #: Seconds that a stop between the actions may take, and for which a step waits for a checkpoint.
 STOP_SECONDS, _CHECKPOINT_SECONDS = 1200.0, 1.0
@@ -43,9 +42,9 @@ _STATE = f"""SELECT to_json(state) FROM (SELECT standby,
   (SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE standby AND backend_type = 'startup') AS wait,
   (SELECT json_object_agg(application_name, flush_lsn - '0/0') FROM pg_stat_get_wal_senders() s
     JOIN pg_stat_get_activity(NULL) USING (pid) JOIN pg_get_replication_slots() ON active_pid = pid
-    WHERE s.state = 'streaming' AND flush_lsn IS NOT NULL AND starts_with(slot_name, '{_SLOT_PREFIX}')) AS senders,
+    WHERE s.state = 'streaming' AND flush_lsn IS NOT NULL AND starts_with(slot_name, '{SLOT_PREFIX}')) AS senders,
   (SELECT json_object_agg(slot_name, json_build_array(restart_lsn - '0/0', active)) FROM pg_get_replication_slots()
-    WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND slot_type = 'physical') AS slots,
+    WHERE starts_with(slot_name, '{SLOT_PREFIX}') AND slot_type = 'physical') AS slots,
   EXISTS (SELECT FROM pg_stat_get_activity(NULL)
     WHERE NOT standby AND wait_event ~* '^wal(sync|write)$') AS is_flushing,
   current_setting('archive_mode') = 'on' AS is_archiving,
@@ -61,7 +60,7 @@ DO $$ DECLARE goal pg_lsn; BEGIN
 goal := pg_current_wal_flush_lsn();
 FOR attempt IN 1..100 LOOP
   EXIT WHEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() JOIN pg_get_replication_slots() ON active_pid = pid
-    WHERE starts_with(slot_name, '{_SLOT_PREFIX}') AND flush_lsn < goal);
+    WHERE starts_with(slot_name, '{SLOT_PREFIX}') AND flush_lsn < goal);
   PERFORM pg_sleep(0.01);
 END LOOP; END $$; SELECT 0"""
 _LIMITS = f"SELECT json_object_agg(name, setting::int) FROM pg_settings WHERE name = ANY ('{{{','.join(LIMITS)}}}')"
@@ -92,6 +91,7 @@ class LocalServer:
         self.settings, self.password, self.stop_seconds = Settings({}, (), ()), "", STOP_SECONDS
         self.on_promotion: Callable[[], None] = lambda: None  #: called before the server can become a primary
         self.refusal = ""  #: why the server does not have the configured settings
+        self.is_archived = False
         self._row: dict[str, Any] = {}
         self._loaded: Settings | None = None  # what the running server has been offered
         self._starting: Settings | None = None  # those of a start that has not succeeded yet
@@ -155,7 +155,10 @@ class LocalServer:
         is_stuck = self._row["is_flushing"] and self._row["flushed"] == offset
         self._stall = (offset, since, looks + 1) if is_stuck else (self._row["flushed"], time.monotonic(), 0)
         await self._maintain()
-        return await self._observe_running(facts._replace(note=self._repair.error))
+        facts = await self._observe_running(facts._replace(note=self._repair.error))
+        if facts.lead or facts.is_streaming:
+            self._repair.expire_error()
+        return facts
 
     def _add_rewind(self, facts: Facts) -> Facts:
         if self._memory.notes.phase != repair.REWOUND:
@@ -205,7 +208,7 @@ class LocalServer:
         # Whole segments, so that the standing rarely changes.
         slots = {name: offset // size * size for name, (offset, _) in (self._row["slots"] or {}).items() if offset}
         if self._row["is_archiving"] and self._archive.start:  # the slot may have exceeded its limit
-            slots[_ARCHIVE_SLOT] = self._archive.start
+            slots[ARCHIVE_SLOT] = self._archive.start
         start = Position(timeline, 0, await self._read_forks(timeline))
         return Lead(start, read_offset(oldest, size), slots, checkpointed == timeline)
 
@@ -324,6 +327,7 @@ class LocalServer:
                 # Both shorten the pause: the last checkpoint, and the segment that each standby receives again.
                 await self._programs.query("CHECKPOINT", self.stop_seconds / 2)
                 await self._programs.query(_SWITCH_SEGMENT)
+        is_handed_over = self._archive.is_handed_over
         self._forget()
         await self._postmaster.stop(0.0 if is_urgent else self.stop_seconds / 2)
         with suppress(StepError):
@@ -333,6 +337,7 @@ class LocalServer:
                 if control.get("Database cluster state") == "shut down":
                     end = _parse_lsn(control["Latest checkpoint location"]) + 1  # every commit is before that record
                     self._stopped_at = time.monotonic()
+                    self.is_archived = is_handed_over and "has files to archive" not in control
                     return Position(timeline, end, forks.get(timeline, ()))
         return None
 
@@ -345,6 +350,12 @@ class LocalServer:
             self._is_detached = False
         if self._files.set_replication(primary_conninfo=conninfo, primary_slot_name=slot):
             self._reload()
+
+    async def can_reach(self, peer: Standing) -> bool:
+        with suppress(StepError):
+            await self._programs.ask_peer(peer, "SELECT", SECONDS)
+            return True
+        return False
 
     async def is_detached(self) -> bool:
         if not self._is_detached and await self._has_no_receiver():
@@ -379,7 +390,9 @@ class LocalServer:
 
     # Primary
 
-    async def promote(self, timeline: int, standbys: Collection[str], copies: int) -> None:
+    async def promote(self, timeline: int, standbys: Collection[str], copies: int, *, is_archived: bool) -> None:
+        if is_archived:
+            self._archive.inherit_nothing()
         rule = _format_rule(standbys, copies)
         if self._files.set_replication(synchronous_standby_names=rule, primary_conninfo="", primary_slot_name=""):
             self._reload()
@@ -417,30 +430,19 @@ class LocalServer:
 
     async def keep_slots(self, nodes: Collection[str], wanted: Collection[str], lead: Lead | None) -> None:
         row, slots = self._row, self._row.get("slots") or {}
-        known = {name_slot(node) for node in nodes if node != self._node}
-        needed = known.intersection(map(name_slot, wanted))
         # A standby keeps for a peer what the primary keeps, and for the primary what this node itself has confirmed.
-        goals = {name: lead.slots.get(name, lead.slots.get(name_slot(self._node), 0)) for name in slots} if lead else {}
-        if start := await self._find_unarchived(lead, slots.get(_ARCHIVE_SLOT, [None])[0]):
-            goals[_ARCHIVE_SLOT] = start
-            known.add(_ARCHIVE_SLOT)
-            needed.add(_ARCHIVE_SLOT)
-        calls = []
-        for name, (offset, is_active) in slots.items():
-            if not is_active and (name not in known or offset is None):  # None: it has exceeded the limit
-                calls.append(f"pg_drop_replication_slot('{name}')")
-            elif not is_active and offset < min(goals.get(name, 0), row["replayed" if lead else "flushed"] or 0):
-                calls.append(f"pg_replication_slot_advance('{name}', '0/0'::pg_lsn + {goals[name]})")
-        # Last, because these fail if the users have taken all slots. A standby's slot matters most.
-        missing = sorted(needed - slots.keys(), key=lambda name: name == _ARCHIVE_SLOT)
-        calls += [f"pg_create_physical_replication_slot('{name}', true)" for name in missing]
-        for call in calls:
+        kept, own = lead.slots if lead else {}, name_slot(self._node)
+        goals = {name: kept.get(name, kept.get(own, 0)) for name in sorted(map(name_slot, nodes)) if name != own}
+        if start := await self._find_unarchived(lead, slots.get(ARCHIVE_SLOT, [None])[0]):
+            goals[ARCHIVE_SLOT] = start
+        end = row.get("replayed" if lead else "flushed") or 0
+        for call in plan_calls(slots, goals, {*map(name_slot, wanted), ARCHIVE_SLOT}, end):
             await self._programs.query(f"SELECT count(*) FROM {call}")
 
     async def _find_unarchived(self, lead: Lead | None, slot: int | None) -> int | None:
         """Return the offset from which the archive may lack WAL, or None without one. A primary works to raise it."""
         if lead:
-            self._archive.start = lead.slots.get(_ARCHIVE_SLOT)
+            self._archive.start = lead.slots.get(ARCHIVE_SLOT)
         elif self._row["is_archiving"]:
             timeline = int(self._row["segment"][:8], 16)
             end = Position(timeline, self._row["flushed"], await self._read_forks(timeline))
@@ -480,12 +482,6 @@ class LocalServer:
         is_unknown = not self._memory.notes.phase and not self._postmaster.control.get(_IDENTIFIER)
         self._postmaster.control, self._error = {}, ""
         self._repair.copy(source, name_slot(self._node), lineage, is_precious=is_precious or is_unknown)
-
-
-def name_slot(node: str) -> str:
-    """Return the name of the slot for a node. Slots allow fewer characters than nodes."""
-    plain = re.sub(r"[^a-z0-9]", "_", node.lower())[:40]
-    return _SLOT_PREFIX + (plain if plain == node else f"{plain}_{hashlib.sha256(node.encode()).hexdigest()[:8]}")
 
 
 def _format_rule(standbys: Collection[str], copies: int) -> str:

@@ -36,10 +36,10 @@ class StandbyList:
         self._heard = dict.fromkeys(standbys, self._cluster.now())
         self._rule, self._goal = (frozenset(standbys), copies), flushed
 
-    async def maintain(self, view: View, record: Record, facts: Facts, most: int) -> None:
-        """Take the next step towards `most` confirmations by the standbys that keep up."""
+    async def maintain(self, view: View, record: Record, facts: Facts) -> None:
+        """Take the next step towards `view.copies` confirmations by the standbys that keep up."""
         wanted = self._choose(view, record, facts)
-        copies = min(most, len(wanted))
+        copies = min(view.copies, len(wanted))
         self.is_settled = self._rule == (wanted, copies) == (record.standbys, record.copies)
         if self.is_settled or not view.has_quorum:
             return

@@ -36,10 +36,10 @@ class Role(StrEnum):
 
 
 class Instance:
-    """The instance on one node. `copies` is the number of standbys that a commit should wait for."""
+    """The instance on one node."""
 
-    def __init__(self, node: str, address: Standing, copies: int, server: Server, cluster: Cluster) -> None:
-        self.node, self.address, self.copies = node, address, copies
+    def __init__(self, node: str, address: Standing, server: Server, cluster: Cluster) -> None:
+        self.node, self.address = node, address
         self.role = Role.STOPPED
         self.standing = address
         self.failure = ""  #: why the cluster must recover this instance
@@ -116,26 +116,27 @@ class Instance:
         if view.record is None or self.node not in view.record.members:
             raise StepError(f"{self.node} is not in the list of current replicas")
         former, standbys = view.record, await self._take_over(view, view.record)
-        timeline = former.timeline + 1
+        timeline, is_archived = former.timeline + 1, standbys is not None and view.peers[former.primary].is_archived
         if standbys is None:
             former = former._replace(ballot=self._cluster.make_token())
-            await self._cluster.commit(view.record, former)
+            await self._cluster.commit(view.record, former, is_patient=True)
             standbys, timeline = await self._elect(former)
-        copies = min(self.copies, len(standbys))
+        copies = min(view.copies, len(standbys))
         kept = min(former.copies, copies)
         system = (await self._observe()).system
         listed = former.members - {self.node} if kept else frozenset()
         record = Record(self.node, listed, kept, timeline, former.lineage, system)
         await self._join_lineage(record)
-        await self._cluster.commit(former, record)
+        await self._cluster.commit(former, record, is_patient=True)
         self._list = StandbyList(self._server, self._cluster)
         self._cluster.inform(
             f"elected for timeline {timeline}, with the standbys: {' '.join(sorted(standbys)) or 'none'}"
         )
         self.role, self._timeline, self._has_lost, self._final = Role.PRIMARY, timeline, False, None
-        await self._server.promote(timeline, standbys, copies)
+        await self._server.promote(timeline, standbys, copies, is_archived=is_archived)
         facts = await self._server.observe()
-        self._list.begin(standbys, copies, facts.flushed)
+        if facts.mode is Mode.PRIMARY:  # otherwise the end of the log is unknown, and the list asks for it again
+            self._list.begin(standbys, copies, facts.flushed)
         self.standing = self.address._replace(has_data=True, is_usable=True, lead=facts.lead, done=self._done)
         with suppress(StepError):
             await self._cluster.publish(self.standing, is_eligible=True)
@@ -187,10 +188,18 @@ class Instance:
             is_ready = self.node in voters and not self._final  # a demoted server answers before it runs again
             if is_ready and ballot.is_decisive(voters) and is_complete:
                 return voters
-            if waited > _ELECTION_SECONDS:
+            if waited > _ELECTION_SECONDS and await self._outwait_stall(ballot):
+                began = self._cluster.now()
+            elif waited > _ELECTION_SECONDS:
                 missing = " and ".join(sorted(ballot.members - voters.keys()))
                 raise StepError(f"the election needs an answer from {missing}, which may have the last commits")
             await self._cluster.wait(URGENT if waited < _PEER_SECONDS and not is_ready else BUSY)
+
+    async def _outwait_stall(self, ballot: Record) -> bool:
+        """Return whether the ring was stalled, so that no answer could arrive."""
+        began = self._cluster.now()
+        await self._cluster.commit(ballot, ballot, is_patient=True)
+        return self._cluster.now() > began + _PEER_SECONDS
 
     async def _fetch(self, node: str, source: Standing, own: Position, goal: Position) -> None:
         if source.is_leaving or not own.leads_to(goal):
@@ -287,7 +296,8 @@ class Instance:
         record, standing = self._record, None
         if record and record.primary == self.node and self._final:
             standing = self.address._replace(has_data=True, is_usable=True, is_leaving=True)
-            standing = standing._replace(end=self._final, ballot=record.ballot, is_final=True)
+            is_archived = self._server.is_archived
+            standing = standing._replace(end=self._final, ballot=record.ballot, is_final=True, is_archived=is_archived)
         await self._cluster.publish(standing, is_eligible=False)
         self.standing, self._final = standing or self.address, self._final if standing else None
 
@@ -364,7 +374,7 @@ class Instance:
                 await self._server.keep_slots(view.nodes, view.peers.keys(), None)
             except StepError as error:
                 self._note(f"it cannot keep the log for its standbys: {error}")
-            await self._list.maintain(view, record, facts, self.copies)
+            await self._list.maintain(view, record, facts)
             # The promotion's own checkpoint takes minutes, for which a crash would cost a long recovery.
             is_due = self._list.is_settled and self._cluster.now() > self._changed_at + _URGENT_SECONDS
             if not lead.is_rewindable and (is_due or any(each.is_diverged for each in view.peers.values())):
@@ -417,9 +427,12 @@ class Instance:
         if not facts.is_streaming and facts.flushed < lead.oldest:
             await self._copy(view, is_precious=False)
         elif now > self._progress[1] + _ELECTION_SECONDS and view.is_managed and self._restarted_for != self._following:
-            # Its replay may aim at the timeline of a failed primary, which only a restart gives up.
-            self._restarted_for, self._start_at = self._following, -float("inf")
-            await self._stop_server()
+            # Its replay may aim at the timeline of a failed primary, which only a restart gives up. But a dead leader
+            # keeps its standing for a token timeout, and the election then needs this server.
+            self._progress = facts.flushed, now
+            if await self._server.can_reach(leader):
+                self._restarted_for, self._start_at = self._following, -float("inf")
+                await self._stop_server()
         else:
             await self._server.keep_slots(view.nodes, view.peers.keys(), lead)
 
@@ -434,7 +447,8 @@ class Instance:
 
     def _answer(self, record: Record, end: Position | None) -> None:
         self.standing = self.standing._replace(end=end, ballot=record.ballot if end else "")
-        self.standing = self.standing._replace(is_final=end is not None and end is self._final)
+        is_final = end is not None and end is self._final
+        self.standing = self.standing._replace(is_final=is_final, is_archived=is_final and self._server.is_archived)
 
     async def _start_standby(self, view: View, record: Record, facts: Facts) -> None:
         self._following, self._is_replayed, self._is_committed, now = 0, False, False, self._cluster.now()

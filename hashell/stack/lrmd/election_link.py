@@ -16,10 +16,11 @@ from hashell.model import election
 from hashell.model.cib.document import CallOption
 from hashell.model.election import ORDER_PREFIX, PREFIX, SET_ID, STANDING_PREFIX, Record, Standing
 from hashell.model.fencing_lease_policy.unclean_nodes import is_member
-from hashell.model.replica_list import DC_VERSION
+from hashell.model.query import CibQuery
+from hashell.model.replica_list import DC_VERSION, find_clone
 from hashell.model.text.typed_json import to_json
 from hashell.model.text.xml_format import xpath_literal
-from hashell.model.values.scalars import is_true
+from hashell.model.values.scalars import integer, is_true
 from hashell.ra.postgresql.interfaces import StepError, View
 from hashell.stack.lrmd.failure_watch import EventPolicy
 from hashell.stack.wire.attrd.client import AttrdClient
@@ -44,7 +45,7 @@ class ElectionLink:
     def __init__(self, resource: str, node: str, cib: CibClient, attrd: AttrdClient) -> None:
         self._resource, self._node, self._cib, self._attrd = resource, node, cib, attrd
         self._changed = asyncio.Event()
-        self._policy: tuple[object, bool] | None = None
+        self._policy: tuple[object, bool, int] | None = None
         self._view: View | None = None  # the last that was read
         self._watch_end = 0.0
 
@@ -90,9 +91,9 @@ class ElectionLink:
         return {node: each for node, each in standings.items() if node != self._node}
 
     @contextlib.asynccontextmanager
-    async def _talking(self, subject: str) -> AsyncIterator[None]:
+    async def _talking(self, subject: str, seconds: float | None = _COMMIT_SECONDS) -> AsyncIterator[None]:
         try:
-            async with running_timeout(_COMMIT_SECONDS):
+            async with running_timeout(seconds):
                 yield
         except (CibError, IpcError, TimeoutError) as error:
             raise StepError(f"cannot {subject}: {str(error) or 'no answer'}") from error
@@ -114,14 +115,17 @@ class ElectionLink:
         nodes = frozenset(node.get("uname", "") for node in cib.iterfind("configuration/nodes/node"))
         online = frozenset(state.get("uname", "") for state in cib.iterfind("status/node_state") if is_member(state))
         record = election.read_record(cib, self._resource)
-        return View(record, peers, nodes, online, is_true(cib.get("have-quorum")), self._is_managed(cib))
+        return View(record, peers, nodes, online, is_true(cib.get("have-quorum")), *self._read_policy(cib, len(nodes)))
 
-    def _is_managed(self, cib: etree._Element) -> bool:
+    def _read_policy(self, cib: etree._Element, nodes: int) -> tuple[bool, int]:
+        """Return `View.is_managed` and `View.copies`. A change of either repeats no action, so no job has them."""
         stamp = tuple(cib.get(name) for name in ("admin_epoch", "epoch", "cib-last-written"))
         if self._policy is None or self._policy[0] != stamp:
             policy = EventPolicy(cib.findall("configuration")[0])
-            self._policy = stamp, not policy.find_pause(self._resource, self._node)
-        return self._policy[1]
+            clone = find_clone(cib, self._resource)
+            instances = nodes if clone is None else integer(CibQuery(cib).meta(clone).get("clone-max"), nodes)
+            self._policy = stamp, not policy.find_pause(self._resource, self._node), election.count_copies(instances)
+        return self._policy[1:]
 
     async def take_order(self) -> str:
         name = ORDER_PREFIX + self._resource
@@ -142,8 +146,8 @@ class ElectionLink:
     async def _query(self, name: str) -> str | None:
         return next(iter((await self._attrd.query(name, self._node) or {}).values()), None)
 
-    async def commit(self, former: Record | None, record: Record) -> None:
-        async with self._talking("commit the list of current replicas"):
+    async def commit(self, former: Record | None, record: Record, *, is_patient: bool = False) -> None:
+        async with self._talking("commit the list of current replicas", None if is_patient else _COMMIT_SECONDS):
             options = await self._cib.query("crm_config")
             version = options.find("*/nvpair[@name='dc-version']")
             if version is None or version.get("value") != DC_VERSION:

@@ -11,7 +11,7 @@ import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
-from hashell.model.election import CLIENT, Standing, count_copies
+from hashell.model.election import CLIENT, Standing
 from hashell.model.faults import Fault, FaultId
 from hashell.model.operation import OperationResult
 from hashell.model.replica_state import Answer, State
@@ -112,7 +112,7 @@ class _Host:
         self._server = LocalServer(self._node, programs, self._postmaster, memory)
         cib = CibClient(settings, CLIENT, with_history=False, on_diff=lambda _: self._link.handle_change())
         self._link: ElectionLink = ElectionLink(self._name, self._node, cib, AttrdClient(settings, "lrmd", timeout=5.0))
-        self.instance = Instance(self._node, Standing((), 0), 1, self._server, self._link)
+        self.instance = Instance(self._node, Standing((), 0), self._server, self._link)
         self._role_file = files / "role"
         self._stored = self.instance.role = Role(self._role_file.read_text() if self._role_file.exists() else "stopped")
         self._stepping: asyncio.Task[None] | None = None
@@ -184,7 +184,6 @@ class _Host:
         params, server = job.params, self._server
         server.settings = read_settings(params)
         self._conflicts = [f"{name} is ignored, because {cause}" for name, cause in list_conflicts(params)]
-        self.instance.copies = count_copies(integer(params.get("CRM_meta_clone_max"), 3))
         try:
             conf = CorosyncText(read_config_text(self._settings.corosync_conf))
             key = Path(conf.value("totem.keyfile") or self._settings.authkey).read_bytes()

@@ -47,3 +47,17 @@ def test_successor_archives_what_a_lost_primary_had_not_and_skips_what_it_had(un
 
     wait_until(has_released_wal, "the release of the archived segments", 1)
     wait_until(lambda: "may have a gap" in site.run("status"), "the report of the refused file")
+
+
+def test_switchover_offers_the_archive_no_file_twice(unstarted: Site) -> None:
+    site, archive = unstarted, unstarted.files / "archive"
+    archive.mkdir()
+    shutil.chown(archive, "postgres")
+    site.start("conf.archive_mode=on", f'conf.archive_command="test ! -f {archive}/%f && cp %p {archive}/%f"')
+    wait_until((archive / switch_segment(site, "node1")).exists, "a working archive")
+    site.run("-w", "resource", "move", "db", "node2")
+    assert site.wait_until_redundant() == "node2"
+    wait_until((archive / switch_segment(site, "node2")).exists, "the successor's first segment")
+    assert site.query("node2", "SELECT failed_count FROM pg_stat_archiver") == "0"
+    numbers = {int(path.name[8:], 16) for path in archive.iterdir() if len(path.name) == 24}
+    assert numbers == set(range(min(numbers), max(numbers) + 1))

@@ -11,7 +11,7 @@ from collections.abc import Callable, Coroutine
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
-from hashell.model.election import CLIENT, Standing, count_copies
+from hashell.model.election import CLIENT, Standing
 from hashell.model.result_codes import ExecStatus, OcfCode
 from hashell.ra.agent_types import AgentJob
 from hashell.ra.postgresql.state_machine import Instance, Role
@@ -61,7 +61,7 @@ class _Host(postgresql_agent._Host):
         self._tasks = SimpleNamespace(start=self.spawn)
         self._server = self._postmaster = SimulatedServer(replica, self.spawn)
         self._link = replica.open_link(executor, self.loop)
-        self.instance = Instance(node.name, Standing((node.name,), 5432), 1, self._server, self._link)
+        self.instance = Instance(node.name, Standing((node.name,), 5432), self._server, self._link)
         self.instance.role = replica.stored_role
         self._stepping, self._conflicts = None, []
         self._server.on_promotion = self._store_role
@@ -77,7 +77,7 @@ class _Host(postgresql_agent._Host):
         """Accept every configuration."""
 
     def _configure(self, job: AgentJob) -> None:
-        self.instance.copies = count_copies(int(job.params.get("CRM_meta_clone_max", 3)))
+        """Do nothing, because the simulated server has no settings."""
 
     async def _responds(self, is_primary: bool) -> bool:
         await asyncio.sleep(0.005)

@@ -27,7 +27,7 @@ _RECORD = 8  #: bytes
 _SEGMENT = 64 * _RECORD
 _SLOT_LIMIT = 6 * _SEGMENT  #: about 100 s of writes
 _SENDER_TIMEOUT, _RECONNECT_SECONDS, _CHECKPOINT_SECONDS = 15.0, 0.5, 30.0
-_LONGEST_LAG = 1.0
+_LONGEST_LAG, _CONNECT_TIMEOUT = 1.0, 3.0
 _SYSTEM = "7001"
 _NOBODY = frozenset[str](), 1  #: the rule of a standby
 _REPAIRING, _REWOUND = "repairing", "rewound"
@@ -267,7 +267,7 @@ class Postgres(Replica):
 class SimulatedServer:
     """The core's `Server`. It ends with its executor, and so does a repair. The client writes during every call."""
 
-    is_foreign, is_stalled, refusal, stop_seconds = False, False, "", 60.0
+    is_foreign, is_stalled, is_archived, refusal, stop_seconds = False, False, False, "", 60.0
 
     def __init__(self, postgres: Postgres, spawn: Callable[[Coroutine], asyncio.Task]) -> None:
         self._postgres, self._world, self._spawn = postgres, postgres.node.world, spawn
@@ -358,6 +358,11 @@ class SimulatedServer:
             postgres.wanted = wanted
             postgres.later(postgres.draw_seconds(0.02, 1.0), postgres.reload)
 
+    async def can_reach(self, peer: Standing) -> bool:
+        is_reachable = self._postgres.can_connect(self._postgres.find_peer(peer.hosts[0]))
+        await self._pause(0.0 if is_reachable else _CONNECT_TIMEOUT)
+        return is_reachable
+
     async def is_detached(self) -> bool:
         await self._query()
         return self._postgres.source is None and self._postgres.wanted is None
@@ -368,7 +373,7 @@ class SimulatedServer:
         position = Position(postgres.timeline, postgres.offset + postgres.partial, postgres.forks)
         return None if postgres.is_writable else End(position, not postgres.partial)
 
-    async def promote(self, timeline: int, standbys: Collection[str], copies: int) -> None:
+    async def promote(self, timeline: int, standbys: Collection[str], copies: int, *, is_archived: bool) -> None:
         postgres = self._postgres
         self._require_space()
         postgres.rule, postgres.wanted = (frozenset(standbys), copies), None

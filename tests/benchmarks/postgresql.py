@@ -40,7 +40,7 @@ _SWITCHOVER, _LOADED_SWITCHOVER = "switchover", "switchover under load"
 _KILLED, _POWER_LOSS, _DEAD_CONTROLLER = "process killed", "power loss", "dead controller"
 _FAULTS = (_SWITCHOVER, _LOADED_SWITCHOVER, _KILLED, _POWER_LOSS, _DEAD_CONTROLLER)
 #: Beside a dead controller, Pacemaker waits for an operator, and in a switchover PAF may elect another standby.
-#: Patroni uses no controller, so that fault is a power loss for it, and its slow loop gains only in that row.
+#: Patroni uses no controller, so that fault is a power loss for it, and its slow loop could gain only in that row.
 _STACK_FAULTS = {
     Hashell.name: _FAULTS,
     Pacemaker.name: (_KILLED, _POWER_LOSS),

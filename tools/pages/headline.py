@@ -26,6 +26,11 @@ class _Row:
     other: str = ""  #: a third stack
     column: int = 0  #: of the median, which the best and the worst run follow
     tuned: str = ""  #: a second configuration of Pacemaker
+    has_pacemaker: bool = True
+
+
+def _compare_patroni(event: str, conditions: str, fault: str) -> _Row:
+    return _Row(f"PostgreSQL, {event}", conditions, "postgresql", fault, "Patroni", column=3, has_pacemaker=False)
 
 
 _ROWS = (
@@ -45,18 +50,14 @@ _ROWS = (
         "dropout",
         "keepalived",
     ),
-    _Row(
-        "PostgreSQL, power loss",
-        "Three nodes, synchronous replication with PAF. The fence device reports that the node is off. Patroni has its "
-        "shortest `ttl`, 20 s",
-        "postgresql",
+    _compare_patroni(
         "power loss",
-        "Patroni",
-        column=3,
+        "Three nodes, synchronous replication. The fence device reports that the node is off. Patroni has its shortest "
+        "`ttl`, 20 s",
+        "power loss",
     ),
-    _Row(
-        "PostgreSQL, crash", "As above. All stacks check every 5 s", "postgresql", "process killed", "Patroni", column=3
-    ),
+    _compare_patroni("crash", "As above. Patroni checks every second", "process killed"),
+    _compare_patroni("planned switchover", "As above", "switchover"),
     _Row(
         "DRBD, power loss",
         "Two nodes. hashell skips the fencing delay of 10 s, because the node is off. Pacemaker runs Debian's "
@@ -79,7 +80,8 @@ def list_rows(directory: Path) -> list[tuple[str, ...]]:
     """Return the table's rows, with the figures that are saved in `directory`."""
     rows = []
     for row in _ROWS:
-        hashell, pacemaker = (_read_outage(directory, row, stack) for stack in ("hashell", "Pacemaker"))
+        hashell = _read_outage(directory, row, "hashell")
+        pacemaker = _read_outage(directory, row, "Pacemaker") if row.has_pacemaker else ""
         if row.tuned:
             pacemaker += f"; with {row.tuned}, {_read_outage(directory, row, f'Pacemaker, {row.tuned}')}"
         other = f"{row.other} {_read_outage(directory, row, row.other)}" if row.other else ""

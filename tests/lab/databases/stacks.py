@@ -290,7 +290,7 @@ class Patroni(Stack):
 class SlowLoopPatroni(Patroni):
     """Patroni with the longest loop that its shortest `ttl` allows.
 
-    The leader key is renewed once per loop, so it expires sooner after a power loss. All other reactions are slower.
+    The leader key is renewed once per loop, so it can expire sooner after a power loss. All reactions are slower.
     """
 
     name = "Patroni-14s"

@@ -32,11 +32,11 @@ def test_virtual_ip_row_has_each_stacks_median_and_range(figures):
 
 def test_postgresql_row_has_the_connected_clients_outage(figures):
     results = {}
-    for stack, runs in {"hashell": (9, 4, 5), "Pacemaker": (inf, inf, 8), "Patroni": (2,)}.items():
+    for stack, runs in {"hashell": (9, 4, 5), "Patroni": (inf, inf, 8)}.items():
         outages = [postgresql._Outage(connected=seconds, new=inf, server=1, noticed=None) for seconds in runs]
-        results[stack] = {"process killed": outages, "power loss": outages[:1]}
+        results[stack] = {"process killed": outages, "power loss": outages[:1], "switchover": outages[:1]}
     (figures / "postgresql.txt").write_text("\n".join(postgresql._format_outages(results)))
-    assert list_rows(figures)[3][2:] == ("5.0 s (4.0–9.0)", "over 90 s (8.0–over 90)", "Patroni 2.0 s (2.0–2.0)")
+    assert list_rows(figures)[3][2:] == ("5.0 s (4.0–9.0)", "", "Patroni over 90 s (8.0–over 90)")
 
 
 def test_missing_row_or_table_is_rejected(figures):

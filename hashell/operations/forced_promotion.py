@@ -93,8 +93,9 @@ def _override_election(cib: Cib, board: Board, clone: str, primitive: str, node:
     if running and node not in running:
         raise failed(f"{clone} is not running on {node}", f"see `why {clone} {node}`", reason="resource-not-running")
     former = election.read_record(cib.root, primitive)
-    if former and former.is_decisive(running) and not former.is_decisive({node}):
-        holder = min(former.members.intersection(running) - {node})
+    present = {each.name for each in board.nodes if each.state not in ("offline", "UNCLEAN")}.intersection(running)
+    if former and former.is_decisive(present) and not former.is_decisive({node}):
+        holder = min((former.members & present) - {node})
         message = f"{holder} may have the last commits of {clone} and is running it, so no write needs to be lost"
         remedy = (
             f"`status` shows whether it is still starting; if its data is unusable, first run: node standby {holder}"

@@ -33,8 +33,8 @@ def explain_missing_election(case: SchedulerDecisions, rsc: Resource, node: Node
     elif record.is_decisive(running):
         holders = " and ".join(sorted(record.members & running.keys()))
         text = f"the election waits for the server on {holders}, which is starting or cannot use its data"
-        # A replay can take long, and a forced promotion would then give up commits that are not lost.
-        return Cause(kind="outdated-data", node=node.name, text=f"{text}; put a node with unusable data in standby")
+        if not record.is_decisive({node.name}):  # a forced promotion would give up commits that are being replayed
+            return Cause(kind="outdated-data", node=node.name, text=f"{text}; put a node with unusable data in standby")
     else:
         missing = record.members.difference(running)
         text = _describe_wait(record, name, missing)

@@ -65,8 +65,8 @@ class Archive:
         count, failed, ready = await self._programs.query(_STATE)
         # An archive may refuse a file that it has already, and the archiver would then never try a later one.
         if failed in ready and int(failed[:8], 16) < end.timeline:
-            await self._mark("ready", "done", failed)
             self._refused[failed] = count
+            await self._mark("ready", "done", failed)
         elif failed in ready:  # the archive itself fails, so no refusal so far says anything about its file
             self._retried.clear()
         for name in [name for name, former in self._refused.items() if former != count]:

@@ -82,8 +82,8 @@ class Programs:
             await self.run(*self._psql, *self._local, conninfo, "-c", sql, env=self._client, seconds=seconds)
         ).strip()
 
-    async def ask_peer(self, peer: Standing, sql: str, seconds: float = 120.0) -> str:
-        conninfo = f"{self.build_conninfo(peer)} dbname=postgres"
+    async def ask_peer(self, peer: Standing, sql: str, seconds: float = 120.0, options: str = "") -> str:
+        conninfo = f"{self.build_conninfo(peer)} dbname=postgres {options}"
         return (await self.run(*self._psql, "-d", conninfo, "-c", sql, seconds=seconds)).strip()
 
     def build_conninfo(self, peer: Standing) -> str:

@@ -352,8 +352,8 @@ class LocalServer:
             self._reload()
 
     async def can_reach(self, peer: Standing) -> bool:
-        with suppress(StepError):
-            await self._programs.ask_peer(peer, "SELECT", SECONDS)
+        with suppress(StepError):  # the clients may have taken all ordinary connections
+            await self._programs.ask_peer(peer, "IDENTIFY_SYSTEM", SECONDS, "replication=true")
             return True
         return False
 

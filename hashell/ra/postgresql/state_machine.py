@@ -175,7 +175,7 @@ class Instance:
 
     async def _collect_votes(self, ballot: Record) -> Mapping[str, Standing]:
         """Wait until this node and enough other members have stopped receiving, and return their answers."""
-        began = self._cluster.now()
+        began, may_be_stalled = self._cluster.now(), True
         while True:
             await self.step()
             view, waited = await self._cluster.read(), self._cluster.now() - began
@@ -188,18 +188,13 @@ class Instance:
             is_ready = self.node in voters and not self._final  # a demoted server answers before it runs again
             if is_ready and ballot.is_decisive(voters) and is_complete:
                 return voters
-            if waited > _ELECTION_SECONDS and await self._outwait_stall(ballot):
-                began = self._cluster.now()
+            if waited > _ELECTION_SECONDS and may_be_stalled:  # no answer arrives while the ring is stalled
+                await self._cluster.commit(ballot, ballot, is_patient=True)
+                began, may_be_stalled = self._cluster.now() - _ELECTION_SECONDS + _PEER_SECONDS, False
             elif waited > _ELECTION_SECONDS:
                 missing = " and ".join(sorted(ballot.members - voters.keys()))
                 raise StepError(f"the election needs an answer from {missing}, which may have the last commits")
             await self._cluster.wait(URGENT if waited < _PEER_SECONDS and not is_ready else BUSY)
-
-    async def _outwait_stall(self, ballot: Record) -> bool:
-        """Return whether the ring was stalled, so that no answer could arrive."""
-        began = self._cluster.now()
-        await self._cluster.commit(ballot, ballot, is_patient=True)
-        return self._cluster.now() > began + _PEER_SECONDS
 
     async def _fetch(self, node: str, source: Standing, own: Position, goal: Position) -> None:
         if source.is_leaving or not own.leads_to(goal):

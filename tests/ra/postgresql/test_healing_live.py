@@ -165,3 +165,15 @@ def test_commits_of_a_server_that_ran_outside_the_cluster_are_not_rewound(site: 
     site.power_on("node1")
     wait_until(lambda: "needs a rebuild" in site.run("status"), "the report")
     assert site.query("node1", _ROWS) == "2"
+
+
+@pytest.mark.full
+def test_standby_that_receives_nothing_from_a_live_primary_is_restarted(site: Site) -> None:
+    started = site.query("node3", "SELECT pg_postmaster_start_time()")
+    subprocess.run(["kill", "-STOP", str(find_process(site, "node3", "startup"))], check=True)
+    subprocess.run(["kill", "-TERM", str(find_process(site, "node3", "walreceiver"))], check=True)
+    log = site.files / "node3.log"
+    wait_until(lambda: "shutdown request" in log.read_text(), "the stop of the standby")
+    site.signal_server("node3", signal.SIGCONT)
+    site.wait_until_redundant()
+    assert site.query("node3", "SELECT pg_postmaster_start_time()") != started

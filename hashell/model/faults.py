@@ -182,7 +182,7 @@ class FaultId(StrEnum):
         "cluster health",
         "repair the disks of the nodes and of the voter; {} shows which has failed",
     )
-    SERVER_CRASH = "server-crash", Threshold(expiry=3600), "{subject} has crashed on {node}, and was restarted there"
+    SERVER_CRASH = "server-crash", Threshold(expiry=3600), "{subject} has crashed on {node}"
     ARCHIVE_GAP = (
         "archive-gap",
         Threshold(expiry=86400),

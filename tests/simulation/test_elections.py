@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.election import Position, Record, read_record
+from hashell.model.election import ORDER_PREFIX, RESTART, Position, Record, read_record
 from hashell.ra.postgresql.interfaces import Facts, Mode
 from hashell.ra.postgresql.state_machine import _is_in_lineage
 from tests.simulation.cluster import Violation
 from tests.simulation.database_run import Run
-from tests.simulation.replicas.postgres import SimulatedServer
+from tests.simulation.replicas.postgres import SimulatedServer, State
 from tests.simulation.sites import REPLICATED
 from tests.simulation.starts import shared_start
 
@@ -234,6 +234,18 @@ def test_a_crashed_server_is_started_again_without_an_election(node):
     run = start()
     run.perform(f"fault crashed_server node={node} wait=3", "recover")
     assert run.list_primaries() == ["n1"] and not run.count("promotions")
+
+
+@pytest.mark.parametrize("has_started", [True, False])
+def test_an_ordered_restart_counts_as_a_crash_only_if_it_fails(has_started):
+    run = start()
+    node, server = run.cluster.nodes[1], run.server("n1")
+    run.cluster.judge.touch(node.id)
+    run.cluster.update_attribute(node, node, ORDER_PREFIX + REPLICATED, f"{RESTART} 1")
+    assert run.wait_until(lambda: server.state is State.STARTING)
+    run.cluster.net.run(3.0 if has_started else 0.0)
+    run.perform("fault crashed_server node=n1 wait=10")
+    assert run.cluster.writer.is_served and bool(run.count("promotions")) is not has_started
 
 
 @pytest.mark.parametrize("node", ["n1", "n2"])

@@ -43,7 +43,7 @@ class Instance:
         self.role = Role.STOPPED
         self.standing = address
         self.failure = ""  #: why the cluster must recover this instance
-        self.incident = ""  #: what it has recovered from by itself; the caller reports and clears this
+        self.incident = ""  #: a crash of the primary; the caller reports and clears this
         self._server, self._cluster = server, cluster
         self._list = StandbyList(server, cluster)
         self._timeline = 0  # of this primary
@@ -53,6 +53,7 @@ class Instance:
         self._restarted_for = 0  # the timeline for which it was restarted because it made no progress
         self._is_replayed = False  # it has found the end of its log since its start
         self._is_candidate = False
+        self._is_restarting = False  # this primary has not answered since an ordered restart
         self._has_lost = False  # it could not get the log of a more advanced standby
         self._lineage = self._verb = self._token = self._done = self._error = ""
         self._record: Record | None = None
@@ -101,7 +102,7 @@ class Instance:
             self._final = await self._server.stop(is_urgent=bool(self.failure))
             self._start_at = self._cluster.now() + (_PEER_SECONDS if self._final else 0.0)
         self.role, self.failure, self._timeline, self._following = Role.STANDBY, "", 0, 0
-        self._changed_at, self.incident = self._cluster.now(), ""
+        self._changed_at, self.incident, self._is_restarting = self._cluster.now(), "", False
         if self._final and self._record:
             self.standing = self.address._replace(has_data=True, is_usable=True, done=self._done)
             self._answer(self._record, self._final)
@@ -333,8 +334,9 @@ class Instance:
             self._finish_order()
             await self._server.stop()
             await self._server.start(as_primary=True)
-            self._crashed_at = self._changed_at = self._cluster.now()
+            self._changed_at, self._is_restarting = self._cluster.now(), True
         else:
+            self._is_restarting &= facts.mode is not Mode.PRIMARY
             self.standing = self.standing._replace(is_usable=True)
             if facts.lead:
                 await self._serve_standbys(view, facts, facts.lead)
@@ -343,8 +345,9 @@ class Instance:
         """Restart a primary in place. That needs no election, because it keeps its timeline and its rule."""
         now = self._cluster.now()
         # Without a timeline, an earlier executor may have stopped it, and published its final position.
-        if now < self._crashed_at + _CRASH_WINDOW or not self._timeline:
-            self.failure = "the server has ended again, or does not start"
+        if self._is_restarting or now < self._crashed_at + _CRASH_WINDOW or not self._timeline:
+            # Without its score, it may be demoted before its monitor reports the failure.
+            self.failure = self.incident = "the server has ended again, or does not start"
             return
         self._crashed_at = self._changed_at = now
         self.incident = "the server had ended, and was started again"

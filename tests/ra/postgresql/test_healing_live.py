@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import signal
 import subprocess
@@ -67,6 +68,7 @@ def test_crashed_primary_restarts_in_place_and_a_second_crash_fails_over(site: S
     wait_until(lambda: site.read_record().timeline > timeline, "an election")
     site.query(site.wait_until_redundant(), "INSERT INTO rows VALUES (2)")
     wait_for_rows(site, "1 2")
+    wait_until(lambda: re.search("has crashed.*ended again", site.run("status")), "the report of the second crash")
 
 
 @pytest.mark.full

@@ -44,6 +44,7 @@ echo $(($(stat -fc '%a * %S' "$0/pg_wal/") >> 20))
 """
 #: Seconds between two looks at the free space, and the MiB without which a standby cannot begin a WAL segment.
 _SPACE_SECONDS, _LEAST_MIB = 5.0, 32
+#: Seconds for which a working server still reports a failed repair.
 _ERROR_SECONDS = 10.0
 
 

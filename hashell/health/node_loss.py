@@ -12,11 +12,13 @@ from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
 from hashell.health.results import Check, State, conclude
 from hashell.model.hints import Advice
+from hashell.model.query import CibQuery
 from hashell.model.replica_list import find_current_nodes
 from hashell.model.values.ids import base_name
 from hashell.model.workloads import profile_of
 from hashell.prediction.fault_tolerance import PROMOTED, SELF_FENCING, FaultSimulator, Outcome, with_bans
 from hashell.stack.pengine import Resource, Variant
+from hashell.status.dashboard.board import Board
 from hashell.status.dashboard.problem import abbreviate_names
 
 _ID = "failover"
@@ -40,7 +42,7 @@ def check_failover(context: Context) -> list[Check]:
 def _simulate_losses(context: Context) -> Iterator[Check]:
     deadline = time.monotonic() + _BUDGET
     cib = Cib(deepcopy(context.cib))
-    for replica, node in _find_late_scored_replicas(context):
+    for replica, node in find_late_scored_replicas(context.query, context.board):
         # A permanent attribute is only a default: a score that the agent has set takes precedence.
         set_node_attribute(cib, node, f"master-{replica}", "1")
         message = f"assuming that {replica} can be promoted on {node}: its agent decides that only during a failover"
@@ -59,11 +61,10 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
             yield Check(_ID, State.UNKNOWN, message, "run `simulate --survive 1`", loss.nodes[0])
 
 
-def _find_late_scored_replicas(context: Context) -> Iterator[tuple[str, str]]:
+def find_late_scored_replicas(query: CibQuery, board: Board) -> Iterator[tuple[str, str]]:
     """Yield (resource, node) for healthy unpromoted instances whose agent sets promotion scores late."""
-    query = context.query
     late = {each.get("id") for each in query.primitives() if profile_of(query.agent(each)).elects_primary}
-    for view in context.board.resources:
+    for view in board.resources:
         if base_name(view.id) in late and view.role == "Unpromoted" and not view.failed:
             yield from ((base_name(view.id), node) for node in view.nodes)
 

@@ -10,6 +10,8 @@ from datetime import UTC, datetime
 from hashell.model.query import CibQuery
 
 PROOF_ATTRIBUTE = "hashell-fencing-proved"
+#: The value for a node that was added, replaced or recabled, in a cluster that may already be in service.
+UNPROVED = "never"
 
 
 def format_proof(epoch: float) -> str:
@@ -25,6 +27,12 @@ def read_proofs(query: CibQuery) -> dict[str, float]:
             value = query.attributes(node, "instance_attributes").get(PROOF_ATTRIBUTE)
             proofs[node.get("uname", "")] = _parse_time(value or "")
     return proofs
+
+
+def has_any_record(query: CibQuery) -> bool:
+    """Return whether any node has the attribute, even as `UNPROVED`. A new cluster has none."""
+    nodes = query.root.iterfind("configuration/nodes/node")
+    return any(PROOF_ATTRIBUTE in query.attributes(node, "instance_attributes") for node in nodes)
 
 
 def _parse_time(text: str) -> float:

@@ -21,7 +21,7 @@ from hashell.health.results import Check, State
 from hashell.health.runner import check_health
 from hashell.history.failover_steps import Stage
 from hashell.history.live_records import live_records
-from hashell.lightclass import dataclass, replace
+from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.fencing_lease_policy.agent_traits import Trait, trait_of
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from hashell.history.names import Names
     from hashell.stack.embedded.cluster import EmbeddedCluster
 
-# An outage is a surprise if it exceeds the prediction by this factor plus these seconds, which allow for a busy host.
+# An outage is too long if it exceeds the prediction by this factor plus these seconds, which allow for a busy host.
 _TOLERANCE_FACTOR, _TOLERANCE_SECONDS = 2.0, 10.0
 # The start time of process 1 distinguishes the boots of a container, which has the boot id of its host.
 _READ_BOOT = "cat /proc/sys/kernel/random/boot_id && sed 's/.*) //' /proc/1/stat | cut -d' ' -f20"
@@ -97,6 +97,16 @@ class Turn:
             for unit, (predicted, found) in pairs.items()
             if predicted != found and (predicted, found) not in elected
         ]
+
+
+@dataclass
+class Findings:
+    """What the turns of one command have shown, besides the fencing proofs that they record in the CIB."""
+
+    placements: list[Places] = field(default_factory=list)
+    switchovers: list[str] = field(default_factory=list)  #: the nodes from which an evacuation moved resources
+    failovers: list[str] = field(default_factory=list)  #: the nodes from which a fencing moved resources
+    slow: list[str] = field(default_factory=list)  #: the recoveries that took much longer than predicted
 
 
 def read_placement(cib: _Element) -> Places:
@@ -231,11 +241,11 @@ class FrontEnd(Protocol):
 class Drill:
     """A confirmed drill. Every method may raise HashellError."""
 
-    def __init__(self, context: Context, front_end: FrontEnd, placements: list[Places], *, fences: bool) -> None:
+    def __init__(self, context: Context, front_end: FrontEnd, findings: Findings, *, fences: bool) -> None:
         self._context, self._front_end, self._fences = context, front_end, fences
         self._cluster, self._hosts = WatchedCluster(context), all_hosts(context.connection.environ())
         self._failures = set(context.board().failures)
-        self._placements = placements
+        self._findings = findings
         self._boots: dict[str, str] = {}  # of all hosts, before the current turn
         self._standby = ""  # the node that the drill has put in standby
         self._absent = ""  # the node that was fenced and has not rejoined
@@ -252,9 +262,9 @@ class Drill:
                     raise _surprise(message, f"to see the new prediction: cluster drill {host.name}")
                 with all_or_nothing(context.tell, self._clean_up):
                     self._test_node(host, turn)
-                if self._fences and (turn.stateful or not turn.compare().moved):
-                    cause = "it was evacuated first" if turn.stateful else "it had no resource to move"
-                    context.tell(Warned(message=f"not proved: a failover after the loss of {host.name}, as {cause}"))
+                if turn.compare().moved:
+                    was_fenced = self._fences and not turn.stateful
+                    (self._findings.failovers if was_fenced else self._findings.switchovers).append(host.name)
         self._wait_healthy()
 
     @contextmanager
@@ -282,7 +292,7 @@ class Drill:
         if silent := [other for other, boot in self._boots.items() if not boot]:
             raise failed(f"cannot read the boot id of {silent[0]}", "see `cluster health`", reason="host-unreachable")
         stack = stack_control.query_units(host).stack if self._fences and not host.settings.embedded else None
-        self._placements.append(turn.before)
+        self._findings.placements.append(turn.before)
         if not self._fences or turn.stateful:
             self._evacuate(turn)
         if self._fences:
@@ -352,7 +362,7 @@ class Drill:
             actual = read_placement(self._context.cib().root)
             differences, idle_since = turn.find_differences(actual), (idle_since or now) if is_idle else 0.0
             if is_idle and not differences:
-                self._placements.append(actual)
+                self._findings.placements.append(actual)
                 if not (turn.stateful and self._absent):  # the evacuation has reported it
                     self._front_end.report(f"{turn.node}: as predicted, {describe_moves(turn.compare(actual))}")
                 return now
@@ -378,19 +388,24 @@ class Drill:
         loss = next(read_failovers(records, names), None)
         outages = [each for each in loss.taken_over(moved) if each.start >= began - CLOCK_SKEW] if loss else []
         if loss is None or not outages:
-            context.tell(Warned(message=f"not proved: the logs do not show how long the outage of {turn.node} lasted"))
+            context.tell(Warned(message=f"the logs do not show how long the outage of {turn.node} lasted"))
             return
         seconds, lead = max(each.seconds for each in outages), min(each.start for each in outages) - loss.when
         waits = (step.after - lead for step in loss.steps if step.event in (Stage.FORMED, Stage.SILENT, Stage.FENCED))
         self._check_outage(turn, seconds, max(after for after in (0.0, *waits) if after <= seconds), "fencing")
 
     def _check_outage(self, turn: Turn, seconds: float, waited: float, cause: str) -> None:
-        """Compare an outage with the predicted start time plus the `waited` seconds, which only the drill reveals."""
-        expected = f"{waited:.1f} s for {cause} plus about {turn.start_seconds:.1f} s for starting"
-        text = f"{turn.node}: the outage lasted up to {seconds:.1f} s; expected {expected}"
-        if turn.compare().moved:
-            if is_too_slow(seconds, waited + turn.start_seconds):
-                raise _surprise(text, "`history events` shows where the time went")
+        """Compare a recovery with the predicted start time plus the `waited` seconds, which only the drill reveals."""
+        if not turn.compare().moved:
+            return
+        # An evacuation is timed until the cluster is idle, but clients notice only a part of that.
+        measure = "the outage lasted up to" if cause == "fencing" else "the switchover left the cluster busy for"
+        took = f"{turn.node}: {measure} {seconds:.1f} s"
+        text = f"{took}; expected {waited:.1f} s for {cause} plus about {turn.start_seconds:.1f} s for starting"
+        if is_too_slow(seconds, waited + turn.start_seconds):
+            self._findings.slow.append(took)
+            self._context.tell(Warned(message=text, hint="`history events` shows where the time went"))
+        else:
             self._front_end.report(text)
 
     def _bring_back(self, host: Host, stack: stack_control.Stack | None) -> None:

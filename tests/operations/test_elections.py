@@ -13,6 +13,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.election import read_record
 from hashell.model.secrets import redact_configuration, redact_value
 from hashell.operations.actions import Action
+from hashell.operations.drill import read_placement
 from hashell.prediction.resulting_cib import cib_after_transition
 from hashell.status.dashboard.board_builder import build_board
 from hashell.status.dashboard.problem_detection import problems_of
@@ -264,3 +265,9 @@ def test_a_lone_primary_is_a_problem(site: Site) -> None:
 def test_a_forced_move_to_an_unlisted_standby_is_refused(site: Site) -> None:
     run_database(site, RECORD._replace(standbys=frozenset({"node2"})), ALL, "node1 node2")
     assert "outdated" in refuse(site, "resource", "move", "db", "node3", "force")
+
+
+def test_moving_the_primitive_as_a_drill_advises_moves_the_primary(site: Site) -> None:
+    run_database(site, scored=ALL)
+    site.run("resource", "move", "pg", "node3")
+    assert read_placement(cib_after_transition(site.cib()))["pg (promoted)"] == ("node3",)

@@ -176,11 +176,13 @@ def _operation_commands() -> tuple[Command, ...]:
                 "The default is all nodes; "
                 "to fence the local one, run\nthe drill on another node. `health` shows when each node's fencing "
                 "was last proved.\n\nA node that may hold data is evacuated first, until its fencing has been proved "
-                "once.\n--standby only evacuates each node, which tests the moves but not the fencing.",
+                "once.\n--standby only evacuates each node, which tests the moves but not the fencing.\n\nEnds with "
+                "what is proved, what is only predicted, and which faults need an operator.",
                 warning="This reboots nodes and interrupts their services.", example="drill -y --standby node2",
                 needs="cluster", confirmed=True, crmsh="new", strict=True, changes_hosts=True,
                 options=(Option("--standby", "only move each node's resources away and end its standby again"),
-                         Option("--unproved", "fence only nodes without an earlier proof, after evacuating this one"))),
+                         Option("--unproved", "fence only nodes without an earlier proof; on a new cluster, evacuate "
+                                "this one first"))),
         Command("unblock", "cluster.quorum:unblock",
                 "fence the nodes that quorum is waiting for, so that resources start", (),
                 "unblock [-y] [--confirm-down]\nunblock --check\n\n"

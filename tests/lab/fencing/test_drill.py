@@ -73,7 +73,7 @@ def test_drill_reboots_the_other_nodes_and_records_the_proof(site: Website) -> N
         run(NODE1, "cluster", "enable", "node3")
     assert code == 0
     assert "web-ip, web-server to node3" in output and "the outage lasted" in output
-    assert "node1 did not run web-ip, web-server" in output
+    assert "web-ip, web-server on node1" in output and "cluster drill node1" in output
     orders = [[each.order for each in controller.orders()] for controller in site.controllers]
     assert orders == [[], ["ForceOff", "On"], ["ForceOff", "On"]]
     assert list_proved() == ["node2", "node3"]

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from hashell.client.diagnostics import Warned, failed
+from hashell.client.diagnostics import failed
 from hashell.client.host import Host, all_hosts, chosen_hosts
 from hashell.client.voters import resource_hosts
 from hashell.deploy.rolling_upgrade import main_loop
 from hashell.history.live_records import LiveRecords
 from hashell.history.names import Names
 from hashell.model.fencing_lease_policy.unsafe_states import uses_unfencing
-from hashell.model.fencing_proofs import read_proofs
+from hashell.model.fencing_proofs import has_any_record, read_proofs
+from hashell.model.hints import Advice
 from hashell.operations.drill import (
     Drill,
+    Findings,
     Turn,
     describe_moves,
     find_untested,
@@ -25,48 +26,78 @@ from hashell.operations.drill import (
 )
 from hashell.operations.node_loss import read_votes
 from hashell.operations.rolling_job import WatchedCluster
-from hashell.prediction.fault_tolerance import Places
+from hashell.operations.survival import predict_survival
 from hashell.shell.command_options import Arguments
 from hashell.shell.commands.cluster.lifecycle import open_embedded
 from hashell.shell.commands.history_logs import refresh_records, resolve_log_names
 from hashell.shell.session import Session
+from hashell.status.time_formats import host_now
 
 if TYPE_CHECKING:
     from hashell.stack.embedded.cluster import EmbeddedCluster
 
 
 def drill(session: Session, words: Arguments) -> None:
-    """Show the predicted moves, ask, and test each node in turn. Raises HashellError at the first surprise."""
+    """Show the plan, ask, test each node in turn, and summarize. Raises HashellError at the first surprise."""
     if session.is_file:
         raise failed("a CIB file has no nodes to test", "try: simulate --survive 1", reason="live-cluster-required")
     fences = not words.has("--standby")
     proofs = read_proofs(session.cib().query) if words.has("--unproved") else {}
     proved = [name for name, proof in proofs.items() if proof]
     hosts = _choose_hosts(session, list(words), proved, fences=fences)
-    if proved and not hosts:
-        session.note(f"an earlier drill has proved the fencing of {' '.join(proved)}, so no node is fenced now")
-        return
-    session.note("checking the cluster's health")
-    require_health(session)
-    placements: list[Places] = []
-    if words.has("--unproved") and fences and not words:
+    findings = Findings()
+    if hosts:
+        session.note("checking the cluster's health")
+        require_health(session)
         # A new cluster often runs everything on the local node, which would leave the other nodes nothing to fail over.
-        local = [
-            host for host in resource_hosts(all_hosts(session.environ())) if host.local and host.name not in proved
-        ]
-        if local and not local[0].settings.embedded:
-            _confirm_and_run(session, local, placements, fences=False)
-    _confirm_and_run(session, hosts, placements, fences=fences)
-    cib = session.cib().root
-    for node, units in find_untested(cib, time.time(), [*placements, read_placement(cib)]).items():
-        message = f"not proved: {node} did not run {', '.join(units)} during the drill"
-        session.tell(Warned(message=message, hint=f"`resource move RESOURCE {node}` tests that"))
-    subject = "the fencing" if fences else "the evacuation, but not the fencing,"
-    session.out(f"The drill passed: it proved {subject} of {' '.join(host.name for host in hosts)}.")
+        if words.has("--unproved") and fences and not words and not has_any_record(session.cib().query):
+            local = [host for host in resource_hosts(all_hosts(session.environ())) if host.local]
+            if local and not local[0].settings.embedded:
+                _confirm_and_run(session, local, findings, fences=False)
+        _confirm_and_run(session, hosts, findings, fences=fences)
+    session.out("The drill passed." if hosts else "The drill has no node to test from here, and changed nothing.")
+    for line in _summarize(session, findings, [host.name for host in hosts if fences]):
+        session.output.print_report(session.adapt_hint(line))
 
 
-def _confirm_and_run(session: Session, hosts: Sequence[Host], placements: list[Places], *, fences: bool) -> None:
-    """Predict, confirm and run the turns of some nodes, and add the placements that they lead to."""
+def _summarize(session: Session, findings: Findings, fenced: Sequence[str]) -> Iterator[str]:
+    """Yield the lines that separate what is proved, what is only predicted, and what needs an operator."""
+    cib, now = session.cib(), host_now()
+    proofs = read_proofs(cib.query)
+    proved = {
+        "the fencing of": [node for node, when in proofs.items() if when],
+        "a failover from": findings.failovers,
+        "a switchover from": findings.switchovers,
+    }
+    untested = []
+    if never := [node for node, when in proofs.items() if not when]:
+        other = min(proofs.keys() - never, default="another node")
+        advice = Advice("on {}, run `cluster drill {}`", other, never[0] if len(never) == 1 else "NODE")
+        untested.append(f"the fencing of {' '.join(never)}" + ("" if uses_unfencing(cib.root) else f": {advice}"))
+    if spared := [node for node in fenced if node not in findings.failovers]:
+        untested.append(f"a failover from {' '.join(spared)} (idle or evacuated when fenced)")
+    placements = [*findings.placements, read_placement(cib.root)]
+    if findings.placements and (unvisited := find_untested(cib.root, now.epoch(), placements)):
+        places = "; ".join(f"{', '.join(units)} on {node}" for node, units in sorted(unvisited.items()))
+        untested.append(f"{places}: run `resource move RESOURCE NODE`")
+    survival = predict_survival(cib.root, read_votes(session), now)
+    if text := "; ".join(f"{what} {' '.join(nodes)}" for what, nodes in proved.items() if nodes):
+        yield f"Proved: {text}"
+    sections = {
+        "Slower than expected": findings.slow,
+        "Not tested": untested,
+        "Predicted": survival.predicted,
+        "Needs an operator": survival.manual,
+    }
+    for title, items in sections.items():
+        if len(items) == 1:
+            yield f"{title}: {items[0]}"
+        elif items:
+            yield from (f"{title}:", *(f"- {item}" for item in items))
+
+
+def _confirm_and_run(session: Session, hosts: Sequence[Host], findings: Findings, *, fences: bool) -> None:
+    """Predict, confirm and run the turns of some nodes, and add their results to `findings`."""
     turns = list(predict_turns(session.cib().root, [host.name for host in hosts], read_votes(session), fences=fences))
     session.out("\n".join(_describe_plan(turns, fences=fences)))
     if fences and not hosts[0].settings.embedded:
@@ -74,7 +105,7 @@ def _confirm_and_run(session: Session, hosts: Sequence[Host], placements: list[P
         session.out("If this host goes down during the drill, that is the cause.")
     verb = "reboots" if fences else "evacuates"
     session.confirm(f"This {verb} {' '.join(host.name for host in hosts)} and interrupts their services. Continue")
-    Drill(session, _FrontEnd(session), placements, fences=fences).run(hosts, turns)
+    Drill(session, _FrontEnd(session), findings, fences=fences).run(hosts, turns)
 
 
 def _choose_hosts(session: Session, names: list[str], proved: Sequence[str], *, fences: bool) -> list[Host]:
@@ -90,11 +121,9 @@ def _choose_hosts(session: Session, names: list[str], proved: Sequence[str], *, 
         raise failed(message, "to test the moves: cluster drill --standby", reason="unsupported-feature")
     hosts = [host for host in hosts if host.name not in proved]
     for host in [host for host in hosts if fences and host.local and not host.settings.embedded]:
-        hint = f"on {min(members.keys() - {host.name})}, run `cluster drill {host.name}`"
         if names:
+            hint = f"on {min(members.keys() - {host.name})}, run `cluster drill {host.name}`"
             raise failed(f"{host.name} cannot fence itself and report the result", hint, reason="local-node-named")
-        message = f"the drill does not fence {host.name}, which cannot watch its own fencing"
-        session.tell(Warned(message=message, hint=hint))
         hosts.remove(host)
     return sorted(hosts, key=lambda host: main_loop.rank(WatchedCluster(session), host))
 

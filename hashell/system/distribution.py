@@ -47,5 +47,6 @@ def format_install(*packages: str, os_release: str | None = None) -> str:
 
 def format_upgrade(package: str) -> str:
     """Return the command that upgrades a package on this host without asking."""
-    verbs = {"apt-get": "apt-get install --yes", "dnf": "dnf upgrade -y", "zypper": "zypper --non-interactive update"}
+    apt = "apt-get install --yes -o Dpkg::Options::=--force-confold"
+    verbs = {"apt-get": apt, "dnf": "dnf upgrade -y", "zypper": "zypper --non-interactive update"}
     return f"{verbs.get(find_package_manager(), 'UPGRADE-COMMAND')} {package}"

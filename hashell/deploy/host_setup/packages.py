@@ -11,7 +11,7 @@ import tarfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from hashell.client.diagnostics import failed
+from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, last_line, map_hosts, this_host
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note, warn
 from hashell.lightclass import dataclass, replace
@@ -59,12 +59,22 @@ dpkg-deb --root-owner-group -Zgzip -z1 -b . ../package.deb >&2
 cat ../package.deb
 """
 # Runs apt-get with the given arguments, after it has completed any installation that was interrupted.
+# DEBIAN_FRONTEND governs only debconf, not dpkg's question about an edited configuration file. LANGUAGE makes the
+# output parsable; LC_ALL would also change the encoding of a database that a package creates.
 _APT = """\
-export DEBIAN_FRONTEND=noninteractive
-test -z "$(ls /var/lib/dpkg/updates)" || dpkg --configure -a
+export DEBIAN_FRONTEND=noninteractive LANGUAGE=C
+test -z "$(ls /var/lib/dpkg/updates)" || dpkg --force-confdef --force-confold --configure -a
 apt-get update -q || { sleep 10; apt-get update -q; }
-apt-get install -y -q -o DPkg::Lock::Timeout=600 "$@"
+apt-get install -y -q -o DPkg::Lock::Timeout=600 \\
+    -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 """
+_KEPT = re.compile(r"^Configuration file '(.+)'.*\n(?: .*\n)*? ==> (?:Keeping old|Using current old) ", re.MULTILINE)
+#: The parts of apt's output that explain a failure, best first. A package's script prints its error before dpkg's.
+_CAUSES = (
+    r"^(?:(?!Setting up |Unpacking |Preparing to ).+\n)?dpkg: error.*\n(?: .*\n)*",
+    r"^The following packages have unmet dependencies:\n(?: .*\n)+",
+    r"^(?:E: .*\n)+\Z",
+)
 
 
 @dataclass(frozen=True)
@@ -167,9 +177,9 @@ def _install_where_missing(
     def install(host: Host) -> None:
         options = ("--fix-broken", "--no-remove")
         if place is None:
-            _install_files(host, files, *options)
+            _install_files(progress, host, files, *options)
         else:
-            _install(host, place, name, *options)
+            _install(progress, host, place, name, *options)
         note(progress, f"{host.name}: {name} is installed")
         mark_changed(progress)
 
@@ -186,7 +196,7 @@ def upgrade_packages(progress: ProgressCallback, host: Host) -> None:
             reason="different-installer",
         )
     note(progress, f"installing {program} {VERSION} on {host.name}, which may take some minutes")
-    _install(replace(host, seconds=_SECONDS), repository(), program)
+    _install(progress, replace(host, seconds=_SECONDS), repository(), program)
     mark_changed(progress)
 
 
@@ -222,7 +232,7 @@ def _repack(progress: ProgressCallback, name: str) -> bytes:
     return result.stdout
 
 
-def _install_files(host: Host, files: dict[str, bytes], *options: str) -> None:
+def _install_files(progress: ProgressCallback, host: Host, files: dict[str, bytes], *options: str) -> None:
     """Install those of the packages that a host lacks, given their files by package name. Raises HashellError."""
     # The installation of an interrupted run may still be reading its own directory, and deletes it at the end.
     directory = Path(f"/var/cache/hashell-install-{secrets.token_hex(4)}")
@@ -231,7 +241,7 @@ def _install_files(host: Host, files: dict[str, bytes], *options: str) -> None:
         host.write(path, files[name])
     # apt would reinstall a package whose file differs from the installed one, and so restart the node.
     wanted = [str(path) for name, path in paths.items() if not _has_version(host, name)]
-    _run_checked(host, f"trap 'rm -r {directory}' EXIT; {format_apt_install(*options, *wanted)}")
+    _run_checked(progress, host, f"trap 'rm -r {directory}' EXIT; {format_apt_install(*options, *wanted)}")
 
 
 def _has_version(host: Host, name: str) -> bool:
@@ -239,11 +249,11 @@ def _has_version(host: Host, name: str) -> bool:
     return state.startswith(f"installed {VERSION}-")
 
 
-def _install(host: Host, place: Repository, program: str, *options: str) -> None:
+def _install(progress: ProgressCallback, host: Host, place: Repository, program: str, *options: str) -> None:
     if not host.local:
-        _add_repository(host, place)
+        _add_repository(progress, host, place)
     wanted = [f"{name}={VERSION}-*" for name in dict.fromkeys(("hashell", program))]
-    _run_checked(host, format_apt_install(*options, *wanted))
+    _run_checked(progress, host, format_apt_install(*options, *wanted))
 
 
 def format_apt_install(*arguments: str) -> str:
@@ -256,7 +266,27 @@ def format_apt_install(*arguments: str) -> str:
     return f'(log=$(mktemp); {apt} >"$log" 2>&1 </dev/null; code=$?; cat "$log"; rm "$log"; exit $code)'
 
 
-def _add_repository(host: Host, place: Repository) -> None:
+def report_kept_files(host: str, output: bytes) -> list[Diagnostic]:
+    """Return a warning for each configuration file that dpkg did not replace, given the output of apt on a host."""
+    return [
+        Warned(
+            message=f"{host}: kept {path}, which differs from the package's version in {path}.dpkg-dist",
+            hint="compare the two files, and merge the changes that you need",
+        )
+        for path in dict.fromkeys(_KEPT.findall(output.decode(errors="replace")))
+    ]
+
+
+def describe_apt_failure(output: bytes) -> str:
+    """Return the cause of a failure in apt's output, as one line. apt's own last line is often only a summary."""
+    text = output.decode(errors="replace").replace("\r", "")
+    for pattern in _CAUSES:
+        if found := re.search(pattern, text, re.MULTILINE):
+            return " ".join(re.sub(r"(?<!:)\n(?=\S)", "; ", found[0]).split())
+    return last_line(output)
+
+
+def _add_repository(progress: ProgressCallback, host: Host, place: Repository) -> None:
     """Configure on another host the apt repository `place`, from which hashell is installed.
 
     The signing key is copied too, and so are the files of a local repository. Raises HashellError.
@@ -267,7 +297,7 @@ def _add_repository(host: Host, place: Repository) -> None:
     if place.folder is not None:
         target = shlex.quote(str(place.folder))
         unpack = f"tar --no-same-owner --no-overwrite-dir -xC {target}"  # user IDs may differ between the hosts
-        _run_checked(host, f"umask 022 && mkdir -p {target} && {unpack}", _tar_directory(place.folder))
+        _run_checked(progress, host, f"umask 022 && mkdir -p {target} && {unpack}", _tar_directory(place.folder))
     if place.key is not None:  # last, because the repository may contain it with another mode
         host.write(place.key, place.key.read_bytes())
 
@@ -289,13 +319,14 @@ def _tar_directory(folder: Path) -> bytes:
     return data.getvalue()
 
 
-def _run_checked(host: Host, command: str, data: bytes | None = None) -> None:
-    """Run an installation command. Raises HashellError with its last output line if it fails."""
+def _run_checked(progress: ProgressCallback, host: Host, command: str, data: bytes | None = None) -> None:
+    """Run an installation command, and report the files that it kept. Raises HashellError if it fails."""
     result = host.run(f"{{ {command}; }} 2>&1", data)
+    for warning in report_kept_files(host.name, result.stdout):
+        progress(warning)
     if result.returncode:
-        said = last_line(result.stdout)
         raise failed(
-            f"{host.name}: cannot install hashell: {said}",
+            f"{host.name}: cannot install hashell: {describe_apt_failure(result.stdout)}",
             f"try on that host: {format_install_on(host, 'hashelld')}",
             reason="installation-failed",
         )

@@ -167,6 +167,6 @@ def test_a_copied_repository_is_readable_for_apt_whatever_the_umasks(tmp_path: P
             return super().run(f"umask 077; {command}", data)
 
     place = packages.Repository("deb\n", ".list", "", target, target / "hashell.asc")
-    packages._add_repository(Hardened("node2", NodeSettings(), local=True), place)
+    packages._add_repository(print, Hardened("node2", NodeSettings(), local=True), place)
     copied = [tmp_path / "copy/srv", *(tmp_path / "copy/srv").rglob("*")]
     assert len(copied) == 10 and [path.name for path in copied if not path.stat().st_mode & 0o004] == ["notes"]

@@ -211,7 +211,7 @@ def plan(
     """
     here = this_host()
     everybody = [here, *hosts]
-    nodes = [host for name, host in zip(text.names(), everybody) if name not in text.voters()]
+    nodes = {name: host for name, host in zip(text.names(), everybody) if name not in text.voters()}
     started = "" if options.stage else ", and start its node"
     start_others = "; then cluster start --all" if hosts else ""
     return Plan(
@@ -237,7 +237,7 @@ def plan(
             Step("", partial(_announce, text, options)),
             *([] if options.stage else [Step("start the cluster here", partial(first_start, running, options))]),
             *([] if options.stage else [Step("", partial(_wait_for_voters, text))]),
-            *([] if disks is None or options.stage else [rollout.step(running, nodes, disks)]),
+            *([] if disks is None or options.stage else [rollout.plan_first_step(running, nodes, disks)]),
             *([note_step(f"next: cluster init cluster, which starts it here{start_others}")] if options.stage else []),
             Step("", partial(_finish, [] if options.stage else everybody)),
         ],

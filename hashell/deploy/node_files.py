@@ -11,6 +11,7 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, Permissions, last_line
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, warn
+from hashell.deploy.sbd.node_name import adapt_file
 from hashell.deploy.setup_plan import Step
 from hashell.lightclass import dataclass, field, replace
 
@@ -83,7 +84,18 @@ def _parse_permissions(words: Sequence[str]) -> Permissions:
 
 
 def install_file(progress: ProgressCallback, host: Host, file: NodeFile) -> None:
-    """Write a file to a host, with a warning if it cannot have its owner there. Raises HashellError."""
+    """Write a file to a host, with a warning if it cannot have its owner there. Raises HashellError.
+
+    sbd's settings get the name of that host's node.
+    """
+    _write(progress, host, _adapt(host, file))
+
+
+def _adapt(host: Host, file: NodeFile) -> NodeFile:
+    return replace(file, data=adapt_file(host, file.path, file.data))
+
+
+def _write(progress: ProgressCallback, host: Host, file: NodeFile) -> None:
     access = file.permissions
     if not host.can_own(access.owner):
         warn(
@@ -98,6 +110,7 @@ def install_file(progress: ProgressCallback, host: Host, file: NodeFile) -> None
 
 def plan_files(host: Host, files: Collection[NodeFile]) -> list[Step]:
     """Return the step that writes the files that a host lacks or has in another form, if any. Raises HashellError."""
+    files = [_adapt(host, file) for file in files]
     before = read_files(host, [file.path for file in files]) if files else {}
     changed = [file for file in files if not file.is_same(before.get(file.path))]
     if not changed:
@@ -109,7 +122,7 @@ def plan_files(host: Host, files: Collection[NodeFile]) -> list[Step]:
 
 def _install_all(host: Host, files: Iterable[NodeFile], progress: ProgressCallback) -> None:
     for file in files:
-        install_file(progress, host, file)
+        _write(progress, host, file)
 
 
 def _restore(host: Host, before: Mapping[Path, NodeFile | None]) -> None:

@@ -8,8 +8,9 @@ from math import ceil
 from hashell.authoring.cluster_agents import ClusterAgents
 from hashell.client.fencing.devices import find_agent_delays, find_unknown_devices
 from hashell.client.fencing.duration import read_fencing_duration
-from hashell.client.host import Host
+from hashell.client.host import Host, map_hosts
 from hashell.client.timing_report import check_timing, read_node_timing
+from hashell.deploy.sbd.node_name import find_wrong_name
 from hashell.grammar.checks.fence_race import RACE, has_fence_race
 from hashell.grammar.editable_cib import Cib
 from hashell.health.context import Context
@@ -18,7 +19,7 @@ from hashell.model.agent_metadata import AgentMetadata
 from hashell.model.diagnostics import HashellError
 from hashell.model.fencing_proofs import read_proofs
 from hashell.model.hints import Advice
-from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
+from hashell.model.query.fencing import SBD_AGENTS, find_fence_devices, has_fence_device, has_watchdog_fencing
 from hashell.model.timing.checks import TimingSettings, UnsafeTiming, read_settings
 from hashell.model.values.dates import format_local_time
 from hashell.status.dashboard.fencing_problems import nodes_with_failed_devices
@@ -61,6 +62,23 @@ def _report_unknown_devices(context: Context) -> Iterator[Check]:
         message = f"{device} leaves a fenced node off, because its agent's `on` might resume or reconnect that node"
         advice = Advice("if you know what the agent does, set hashell_device_kind: `configure edit {}`", device)
         yield Check("fence-kind", State.NOTE, message, advice, resource=device)
+
+
+def check_sbd_slots(context: Context) -> list[Check]:
+    """Check that sbd listens on the slot of its own node, on each member. Only failures are reported."""
+    if not (context.has_real_hosts and any(each.agent in SBD_AGENTS for each in find_fence_devices(context.query))):
+        return []
+
+    def check(host: Host) -> Check | None:
+        try:
+            wrong = find_wrong_name(host)
+        except HashellError as error:
+            return Check("sbd-slots", State.UNKNOWN, error.diagnostics[0].text(), node=host.name)
+        hint = "`sbd status` shows the command that sets sbd up again"
+        return Check("sbd-slots", State.PROBLEM, wrong, hint, host.name) if wrong else None
+
+    members = [host for name, host in context.hosts.items() if name in context.list_online("member")]
+    return [each for each in map_hosts(members, check) if each]
 
 
 def report_proofs(context: Context) -> Iterator[Check]:

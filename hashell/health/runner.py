@@ -53,6 +53,7 @@ _CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
     "failover": node_loss.check_failover,  # uses the results of the checks above
     "secrets": consistency.check_secrets,
     "fence-devices": fence_devices.check_fence_devices,
+    "sbd-slots": fencing.check_sbd_slots,
     "drill": fencing.report_proofs,
     "timeouts": fencing.check_timeouts,
     "links": network.check_network,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 
 import pytest
@@ -69,11 +68,7 @@ def test_nfs_site_erases_only_a_named_disk_and_continues_after_a_lost_host(clust
 def test_sbd_wizard_sets_up_fencing(clusters):
     pair = clusters.create_bare_pair()
     script = "cluster init -y -N node2 --install\nscript run sbd prepare=yes devices=/dev/vmlab/sbd watchdog=softdog\n"
-    code, output = pair.run_script(script)  # sbd would use the fully qualified host names
-    assert code != 0
-    for remedy, node in re.findall(r"(hostnamectl set-hostname (node\d))", output):
-        pair.run(remedy, node)
-    assert pair.run_script(script)[0] == 0
+    assert pair.run_script(script)[0] == 0  # the host names have a domain, which the node names lack
     assert not pair.find_health_alarms("node1")
     before = pair.list_files()
     assert pair.run_script(script)[0] == 0

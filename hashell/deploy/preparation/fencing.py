@@ -21,7 +21,6 @@ from hashell.deploy.preparation.site import Facts, Node, Preparation, check_unus
 from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, File, Stage
 from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.settings import parse_devices
-from hashell.deploy.sbd.setup import describe_name_mismatch
 from hashell.model.cib.secret_references import Secret
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.secrets import PLACEHOLDER
@@ -313,8 +312,6 @@ class Sbd(Preparation):
             yield from problems
 
     def _check_node(self, node: Node) -> Iterator[Diagnostic]:
-        if mismatch := describe_name_mismatch(node.facts.get("uname"), self.site.hosts):
-            yield problem(*mismatch, reason="invalid-name")
         for path in self._devices:
             # `cluster init sbd` keeps the header of a disk that other clusters use.
             if node.host.run(f"head -c 8 {shlex.quote(path)}").stdout != b"SBD_SBD_":

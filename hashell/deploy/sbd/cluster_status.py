@@ -12,6 +12,7 @@ from hashell.client.host import Host, map_hosts
 from hashell.deploy.sbd import host_operations
 from hashell.deploy.sbd.fence_resources import fencing_devices
 from hashell.deploy.sbd.host_operations import Disk
+from hashell.deploy.sbd.node_name import find_wrong_name
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
@@ -42,6 +43,7 @@ class Node:
     enabled: bool = False
     since: str = ""
     watchdog: tuple[str, ...] = ("", "", "")  #: its device, driver and timeout
+    wrong_name: str = ""  #: why sbd would miss the node's messages
 
 
 @dataclass(frozen=True)
@@ -72,9 +74,10 @@ def collect_status(hosts: Sequence[Host], settings: Variables, cib: etree._Eleme
 def _node(host: Host, question: str) -> Node:
     try:
         said = host.run(question).stdout.decode("utf-8", "replace").split("\n")
+        wrong_name = find_wrong_name(host)
     except HashellError:
         return Node(host.name, reached=False)
-    return Node(host.name, True, said[0] == "active", said[1] == "enabled", said[2], tuple(said[3:6]))
+    return Node(host.name, True, said[0] == "active", said[1] == "enabled", said[2], tuple(said[3:6]), wrong_name)
 
 
 def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
@@ -108,6 +111,7 @@ def _node_problems(nodes: Sequence[Node], disks: Sequence[Disk]) -> list[str]:
             for node in nodes
             if node.reached and not node.active
         ),
+        *(node.wrong_name for node in nodes if node.wrong_name),
         *(f"{node.name} is unreachable" for node in nodes if not node.reached),
         *(
             f"{disk.path} has no slot for {node.name}"

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import deepcopy
 
 from lxml import etree
 
+from hashell.client.diagnostics import failed
 from hashell.deploy.local_cluster import LocalCluster, cluster_property
 from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
@@ -15,14 +17,16 @@ from hashell.grammar.edit.renamed_options import find_option_pairs
 from hashell.grammar.editable_cib import Cib
 from hashell.grammar.syntax_tree import detach
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
+from hashell.model.query.fencing import WATCHDOG_DEVICE, find_fence_primitives, has_fencing_method
 from hashell.model.values.durations import interval_ms
+from hashell.stack.stonithd.topology import MAX_LEVEL, LevelKey, read_level
 
 _AGENT = "fence_sbd"
 _DEVICE_ID = "stonith-sbd"
 _DELAY = "pcmk_delay_max"
 _TIMEOUT = "stonith-timeout"
 _CRASHDUMP = "crashdump"
+_LEVELS = "fencing-topology/fencing-level"
 
 
 def fencing_devices(cib: etree._Element) -> list[etree._Element]:
@@ -75,8 +79,8 @@ def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, r
             nvpairs.set_parameter(cib, name, "devices", devices)
             _set_race(cib, name, race)
 
-    if existing:
-        running.ask(lambda cluster: cluster.change(work))
+    # The levels precede a new device, so that repeating an interrupted command cannot leave them out.
+    running.ask(lambda cluster: cluster.change(work if existing else add_levels))
     needed = stonith_timeout(timeouts, ring + race)
     given = cluster_property(running, _TIMEOUT)
     lines = "" if given and interval_ms(given) >= 1000 * needed else f"property {_TIMEOUT}={needed}s\n"
@@ -93,6 +97,7 @@ def configure(running: LocalCluster, disks: Sequence[str], timeouts: Timeouts, r
 def apply(cib: Cib, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
     """Give a CIB in memory the timeouts and the device that `configure` commits, and enable fencing."""
     if not fencing_devices(cib.root):
+        add_levels(cib)
         etree.SubElement(cib.section("resources"), "primitive", {"id": _DEVICE_ID, "class": "stonith", "type": _AGENT})
     for name in [each.get("id", "") for each in fencing_devices(cib.root)]:
         nvpairs.set_parameter(cib, name, "devices", ",".join(disks))
@@ -101,6 +106,40 @@ def apply(cib: Cib, disks: Sequence[str], timeouts: Timeouts, ring: int, race: i
     if interval_ms(cib.query.options().get(_TIMEOUT)) < 1000 * needed:
         nvpairs.set_option(cib, _TIMEOUT, f"{needed}s")
     nvpairs.set_option(cib, "stonith-enabled", "true")
+
+
+def add_levels(cib: Cib) -> None:
+    """Make the new SBD device the last level of each target that has levels, but keep `watchdog` behind it.
+
+    The fencer uses no other device for such a target. Raises HashellError if a target has no free level.
+    """
+    targets: dict[LevelKey, dict[int, list[etree._Element]]] = {}
+    for element in cib.configuration.iterfind(_LEVELS):
+        if (level := read_level(element)) and not cib.remote_node(element.get("target", "")):
+            targets.setdefault(level[0], {}).setdefault(level[1], []).append(element)
+    for target, by_index in targets.items():
+        levels = [by_index[index] for index in sorted(by_index)]
+        devices = [{name for element in level for name in _list_devices(element)} for level in levels]
+        if any(_DEVICE_ID in names for names in devices):
+            continue
+        if len(levels) >= MAX_LEVEL:
+            message = f"cannot add {_DEVICE_ID} to the fencing levels of {target.value}: all {MAX_LEVEL} are in use"
+            raise failed(message, "remove one: configure edit fencing_topology", reason="invalid-value")
+        place = next((n for n, names in enumerate(devices) if WATCHDOG_DEVICE in names), len(levels))
+        new = deepcopy(levels[0][0])
+        new.attrib.update({"id": cib.ids().new(f"fencing-{_DEVICE_ID}"), "devices": _DEVICE_ID})
+        if place:
+            levels[place - 1][-1].addnext(new)
+        else:
+            levels[0][0].addprevious(new)
+        levels.insert(place, [new])
+        for index, same in enumerate(levels, 1):
+            for element in same:
+                element.set("index", str(index))
+
+
+def _list_devices(level: etree._Element) -> set[str]:
+    return {name.strip() for name in level.get("devices", "").split(",")}
 
 
 def _set_race(cib: Cib, name: str, race: int) -> None:
@@ -116,14 +155,17 @@ def _set_race(cib: Cib, name: str, race: int) -> None:
 
 
 def remove_devices(cib: Cib) -> None:
-    """Delete the fencing devices that use sbd. Disable fencing only if no other device or watchdog fencing remains.
+    """Delete the fencing devices that use sbd, and their own levels.
 
-    With fencing enabled and no way to fence, no resource would start.
+    Fencing is disabled if no other device or watchdog fencing remains, because otherwise no resource would start.
     """
     config = Configuration(cib.root)
     names = [e.get("id", "") for e in fencing_devices(config.configuration)]
     if not names:
         return
+    for level in config.configuration.findall(_LEVELS):
+        if _list_devices(level) <= set(names):
+            detach(level)
     objects.delete(config, names)
     for pair in find_option_pairs(config.root, _TIMEOUT):
         detach(pair)

@@ -13,6 +13,7 @@ from hashell.deploy.host_setup.packages import format_install_on
 from hashell.deploy.host_setup.system import UNIT
 from hashell.deploy.polling import attempts
 from hashell.deploy.progress_events import ProgressCallback, note
+from hashell.deploy.sbd.node_name import adapt_settings
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
 from hashell.model.text.decoding import decode_text, encode_text
@@ -229,6 +230,11 @@ def read_settings(host: Host) -> bytes | None:
     return host.read_optional(locate_settings(host))
 
 
+def write_settings(host: Host, settings: str) -> None:
+    """Write sbd's settings, which may come from another node, with this node's name. Raises HashellError."""
+    host.write(locate_settings(host), encode_text(adapt_settings(host, settings)))
+
+
 def read_config(host: Host) -> Files:
     return Files(read_settings(host), host.run(f"test -e {WITH_SBD}").returncode == 0)
 
@@ -244,7 +250,7 @@ def install(host: Host, settings: str, delay: int) -> None:
     `delay` is sbd's start delay (SBD_DELAY_START) in seconds. The systemd start timeout of sbd.service is extended by
     that time. Raises HashellError.
     """
-    host.write(locate_settings(host), encode_text(settings))
+    write_settings(host, settings)
     host.write(WITH_SBD, _NODE_TEXT.encode())
     host.write(_SBD_PART, _SBD_TEXT.format(seconds=unit_seconds(delay)).encode())
     result = host.run("systemctl daemon-reload && systemctl enable sbd.service")

@@ -11,17 +11,19 @@ from copy import deepcopy
 
 from lxml import etree
 
+from hashell.client.diagnostics import failed
 from hashell.client.host import Host, map_hosts
 from hashell.deploy.interrupts import all_or_nothing
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import fence_resources, host_operations
+from hashell.deploy.sbd.node_name import find_wrong_name
 from hashell.deploy.sbd.settings import RACE_SECONDS, start_delay
 from hashell.deploy.sbd.setup import Setup, disk_differs_error, has_quorum_device, read_active_settings
 from hashell.deploy.setup_plan import Plan, Step, note_step
 from hashell.grammar.editable_cib import Cib
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
-from hashell.model.text.decoding import encode_text
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.stack.membership.effective_config import compute_totem_values
@@ -78,6 +80,16 @@ def step(running: LocalCluster, hosts: Sequence[Host], setup: Setup) -> Step:
     )
 
 
+def plan_first_step(running: LocalCluster, nodes: Mapping[str, Host], setup: Setup) -> Step:
+    """Return `step` for a new cluster's hosts, by node name.
+
+    Such a host is known by what the user typed, which may be an address, whereas sbd needs the node's name.
+    """
+    hosts = [replace(host, name=name, address=host.listed_name) for name, host in nodes.items()]
+    drivers = {name: setup.drivers[host.name] for name, host in nodes.items() if host.name in setup.drivers}
+    return step(running, hosts, replace(setup, drivers=drivers))
+
+
 def _apply_setup(progress: ProgressCallback, running: LocalCluster, hosts: Sequence[Host], setup: Setup) -> None:
     """Apply an SBD configuration on all nodes and in the CIB.
 
@@ -129,10 +141,9 @@ def _restart_sbd(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
     written = {path: host_operations.create(hosts[0], path, setup.timeouts) for path in setup.fresh}
     map_hosts(hosts, lambda host: _check_written(hosts[0], host, written))
     map_hosts(hosts, host_operations.start)
-    map_hosts(
-        hosts,
-        lambda host: host.write(host_operations.locate_settings(host), encode_text(settings_with_delay(setup, delay))),
-    )
+    if wrong := next(filter(None, map_hosts(hosts, find_wrong_name)), ""):
+        raise failed(wrong, "check on that host: systemctl cat sbd", reason="invalid-name")
+    map_hosts(hosts, lambda host: host_operations.write_settings(host, settings_with_delay(setup, delay)))
 
 
 def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None:

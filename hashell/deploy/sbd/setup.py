@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host
 from hashell.deploy.progress_events import ProgressCallback, note, warn
 from hashell.deploy.sbd import host_operations
+from hashell.deploy.sbd.node_name import read_uname
 from hashell.deploy.sbd.settings import MAX_DEVICES, TIMEOUTS, Timeouts, choose_timeouts, parse_devices
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
@@ -45,17 +46,12 @@ def new_setup(
     *,
     quorum_device: bool = False,
     token_ms: int | None = None,
-    names: Collection[str] = (),
 ) -> Setup:
     """Build a new SBD configuration for the given disks and watchdog (a device path or driver name).
 
-    A disk that other nodes already use for SBD keeps its header and timeouts. `names` are the node names, if the
-    cluster exists. Raises HashellError.
+    A disk that other nodes already use for SBD keeps its header and timeouts. Raises HashellError.
     """
     host_operations.check_programs(hosts)
-    for host in hosts:
-        if mismatch := describe_name_mismatch(host.run("uname -n").stdout.decode().strip(), names):
-            warn(progress, *mismatch)
     if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
         warn(
             progress,
@@ -92,17 +88,8 @@ def new_setup_for_running_cluster(
             reason="already-configured",
         )
     token_ms = CorosyncText(hosts[0].conf()).compute_token()
-    has_device, names = has_quorum_device(hosts[0]), [host.name for host in hosts]
-    return new_setup(progress, hosts, devices, watchdog, quorum_device=has_device, token_ms=token_ms, names=names)
-
-
-def describe_name_mismatch(uname: str, names: Collection[str]) -> tuple[str, str] | None:
-    """Return the message and the remedy if a host name has a domain that its node name lacks."""
-    name = uname.partition(".")[0]
-    if name == uname or uname in names:
-        return None
-    message = f"sbd knows the node {name} as {uname}, so it cannot fence it"
-    return message, f"on that host, before sbd starts: hostnamectl set-hostname {name}"
+    has_device = has_quorum_device(hosts[0])
+    return new_setup(progress, hosts, devices, watchdog, quorum_device=has_device, token_ms=token_ms)
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
@@ -124,7 +111,7 @@ def inspect_disks(progress: ProgressCallback, hosts: Sequence[Host], devices: Se
     A disk that nodes outside this cluster already use for SBD is not initialized again. The configuration adopts that
     disk's timeouts instead. Raises HashellError for an unusable disk.
     """
-    names = {host.name.lower() for host in hosts}
+    names = _list_own_slots(hosts)
     erased: dict[str, str] = {}
     fresh: list[str] = []
     kept: dict[str, Timeouts] = {}
@@ -176,6 +163,11 @@ def inspect_disks(progress: ProgressCallback, hosts: Sequence[Host], devices: Se
         )
     timeouts = next(iter(kept.values()), setup.timeouts)
     return replace(setup, timeouts=timeouts, fresh=tuple(fresh), erased=erased)
+
+
+def _list_own_slots(hosts: Sequence[Host]) -> set[str]:
+    """Return the slot names that belong to these hosts, including those from a time when sbd ran without -n."""
+    return {name for host in hosts for name in (host.name.lower(), read_uname(host))}
 
 
 def _check_shared(seen: Mapping[str, host_operations.Disk]) -> None:
@@ -302,7 +294,7 @@ def with_timeouts(
             f"the msgwait timeout ({timeouts.msgwait} s) is less than twice the watchdog timeout",
             f"recommended: msgwait-timeout={2 * timeouts.watchdog}",
         )
-    names = {host.name.lower() for host in hosts}
+    names = _list_own_slots(hosts)
     for path in setup.devices:
         others = [slot for slot in host_operations.inspect_disk(hosts[0], path).slots if slot.lower() not in names]
         if others and not force:

@@ -213,6 +213,16 @@ def test_a_rebuild_restores_the_quorum_device_and_enables_sbd_where_it_ran(
         assert host.place(host.top / private[0]).stat().st_mode & 0o777 == 0o600
 
 
+def test_a_rebuild_gives_sbd_the_name_of_each_node(tmp_path: Path) -> None:
+    """The backup lacks node2 and node3, which get the files of node1."""
+    network = Network(renamed={"node1": "node1.example.org", "node2": "node2.example.org"})
+    hosts = make_cluster(tmp_path, network)
+    hosts[0].write(hosts[0].top / "default/sbd", b'SBD_DEVICE=/dev/sdb\nSBD_OPTS="-n node1"\n')
+    rebuild(save_and_lose(hosts[:1]), hosts)
+    options = [read(host, "default/sbd").decode().split("SBD_OPTS=")[1].strip('"\n') for host in hosts]
+    assert options == ["-n node1", "-n node2", ""]
+
+
 def with_status(epoch: int, *statuses: str) -> etree._Element:
     """Return a CIB with a pgsql resource, and the data status of each node."""
     cib = Cib(parse(CIB.replace('epoch="7"', f'epoch="{epoch}"')))

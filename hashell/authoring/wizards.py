@@ -7,12 +7,13 @@ A wizard is a TOML file in `library/` whose text has one statement per line:
 - `*name ` repeats a line for each `${item}` of a list. `${other.item}` is the matching item of another list.
   An item of the form KEY=VALUE also has `${item.key}` and `${item.value}`, and `${name.first}` is a parameter's value
   for the first item only.
+- `${name.suffix}` numbers the items of a list for ids: nothing, -2, -3 and so on. In a line without `*`, the word that
+  contains it is repeated for each item.
 """
 
 from __future__ import annotations
 
 import difflib
-import ipaddress
 import json
 import os
 import re
@@ -21,8 +22,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from hashell.authoring.parameter_kinds import Unusable, check_subnet, read_value, split_list_value
 from hashell.client.diagnostics import failed
-from hashell.grammar.checks.value_types import KINDS
 from hashell.grammar.render.quoting import quote
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
@@ -32,23 +33,15 @@ from hashell.system.limited_reads import read_settings_text
 LIBRARY = Path(__file__).with_name("library")
 _PLACE = re.compile(r"\$\{([\w.-]+)\}")
 _CONDITION = re.compile(r"([?!*])(\w+) (.*)\Z")
-_ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
-#: The kinds of parameter that a pattern defines, each with its description.
-_PATTERNS = {
-    "number": (re.compile(r"[+-]?\d+|[+-]?INFINITY"), "a number"),
-    "id": (_ID, "an id: letters, digits, _ . - and a letter first"),
-    "pairs": (re.compile(r"[\w.-]+=[\w.:-]+([, ]+[\w.-]+=[\w.:-]+)*"), "a list of NAME=ADDRESS"),
-    "path": (re.compile(r"/[\w/.:@+-]+"), "an absolute path without spaces or special characters"),
-    "role": (re.compile(r"[a-z_][a-z0-9_]*"), "a name of lower-case letters, digits and _"),
-}
+_SUFFIX = re.compile(r"\$\{(\w+)\.suffix\}")
 
 
 @dataclass(frozen=True)
 class WizardParameter:
     """A parameter of a configuration wizard.
 
-    `kind` is its type: string, ip, port, netmask, network, networks, node, resource, list, secret, or a key of
-    `_PATTERNS`. A secret must have the name of the agent's parameter; `script run` stores it outside the CIB.
+    `kind` is its type: string, secret, node, resource, list, or a key of `READERS`.
+    A secret must have the name of the agent's parameter; `script run` stores it outside the CIB.
     For a list, `like` may name another list parameter that must have the same number of items. `names` holds the
     parameter's names in the equivalent crmsh script, which are accepted as aliases.
     """
@@ -61,24 +54,16 @@ class WizardParameter:
     like: str = ""
     names: tuple[str, ...] | list[str] = ()
 
+    @property
+    def is_secret(self) -> bool:
+        return self.kind == "secret" or self.kind.endswith("-password")
+
     def problem(self, value: str) -> str:
         """Return why a value is invalid for this wizard parameter, such as "is not a number", or '' if it is valid."""
-        pattern, description = _PATTERNS.get(self.kind, (None, ""))
-        if pattern and not pattern.fullmatch(value):
-            return f"is not {description}"
-        if self.kind == "port" and not (value.isascii() and value.isdigit() and 0 < int(value[:6]) < 65536):
-            return "is not a port"
         try:
-            if self.kind == "ip":
-                ipaddress.ip_address(value)
-            for network in {"network": [value], "networks": split_list_value(value)}.get(self.kind, []):
-                ipaddress.ip_network(network)
-        except ValueError:
-            return "is not an IP address" if self.kind == "ip" else "is not a network such as 192.0.2.0/24"
-        if self.kind == "netmask" and not KINDS["netmask"].test(value):
-            return "is not a number of network bits"
-        if any(c in value for c in "\n\r\\"):
-            return "has a line break or backslash in it"
+            read_value(self.kind, value)
+        except Unusable as error:
+            return error.problem
         return ""
 
 
@@ -120,7 +105,7 @@ class Wizard:
         )
 
     def values(self, given: Mapping[str, str]) -> dict[str, str]:
-        """Return all parameter values, with defaults filled in. Raises HashellError if any is missing or invalid."""
+        """Return all values, with defaults, as their programs need them. Raises HashellError if one is unusable."""
         given = {self.parameter(name).name: value for name, value in given.items()}
         found = {p.name: given.get(p.name, "") or p.default for p in self.parameters}
         missing = [p.name for p in self.parameters if p.required and not found[p.name]]
@@ -130,14 +115,11 @@ class Wizard:
                 f"`script show {self.name}` explains the parameters",
                 reason="missing-argument",
             )
+        # The netmask is read before the addresses that must suit it.
+        for parameter in sorted(self.parameters, key=lambda each: each.kind != "netmask"):
+            found[parameter.name] = self._read(parameter, found)
         for parameter in self.parameters:
             value = found[parameter.name]
-            if value and (problem := parameter.problem(value)):
-                raise failed(
-                    f"{self.name}: {parameter.name}={redact_value(parameter.name, value)} {problem}",
-                    parameter.about,
-                    reason="invalid-value",
-                )
             if parameter.like and parameter.like not in found:
                 raise self._undefined_error(f"the 'like' key of parameter {parameter.name}", parameter.like)
             if parameter.like and len(split_list_value(value)) != len(split_list_value(found[parameter.like])):
@@ -148,6 +130,18 @@ class Wizard:
                     reason="conflicting-arguments",
                 )
         return found
+
+    def _read(self, parameter: WizardParameter, values: Mapping[str, str]) -> str:
+        """Return the normalized value of one parameter. Raises HashellError."""
+        given = values[parameter.name]
+        try:
+            value = given and read_value(parameter.kind, given)
+            if value and parameter.kind.endswith("virtual-ip"):
+                check_subnet(value, values)
+        except Unusable as error:
+            message = f"{self.name}: {parameter.name}={redact_value(parameter.name, given)} {error.problem}"
+            raise failed(message, error.remedy or parameter.about, reason="invalid-value") from None
+        return value
 
     def generate(self, given: Mapping[str, str]) -> str:
         """Fill this wizard's template with the user's parameter values, and return the crm configuration text.
@@ -175,11 +169,6 @@ class Wizard:
         return failed(f"wizard {self.name}: {place} refers to {name}, which is undefined", hint, reason="invalid-file")
 
 
-def split_list_value(value: str) -> list[str]:
-    """Split a list value at commas and whitespace."""
-    return [item for item in re.split(r"[,\s]+", value) if item]
-
-
 def _expand_line(line: str, values: Mapping[str, str]) -> list[str]:
     match = _CONDITION.match(line)
     if match is None:
@@ -197,21 +186,34 @@ def _add_item_values(values: Mapping[str, str], name: str, index: int) -> dict[s
     for key, value in values.items():
         found[f"{key}.first"] = "" if index else value
         if index < len(items := split_list_value(value)):
-            found[f"{key}.item"] = items[index]
+            found[f"{key}.item"], found[f"{key}.suffix"] = items[index], _format_suffix(index)
     found["item"] = found[f"{name}.item"]
     found["item.key"], _, found["item.value"] = found["item"].partition("=")
     return found
 
 
+def _format_suffix(index: int) -> str:
+    return f"-{index + 1}" if index else ""
+
+
+def _repeat_word(word: str, values: Mapping[str, str]) -> list[str]:
+    """Return a word with `${name.suffix}` once for each item, unless its whole line is being repeated."""
+    found = _SUFFIX.search(word)
+    if found is None or f"{found[1]}.suffix" in values:
+        return [word]
+    return [word.replace(found[0], _format_suffix(n)) for n in range(len(split_list_value(values[found[1]])))]
+
+
 def _substitute_values(line: str, values: Mapping[str, str]) -> str:
     words = []
-    for word in line.split(" "):
+    for word in (each for written in line.split(" ") for each in _repeat_word(written, values)):
         name, equals, template = word.partition("=")
         target = template if equals else word
         if equals and _PLACE.fullmatch(target) and not values[_PLACE.fullmatch(target)[1]]:  # type: ignore[index]
             continue
         text = _PLACE.sub(lambda m: values[m[1]], target)
-        words.append(f"{name}={quote(text)}" if equals else text if ":" in text or text == target else quote(text))
+        is_bare = text == target or (":" in text and not re.search(r"""[\s"'\\]""", text))
+        words.append(f"{name}={quote(text)}" if equals else text if is_bare else quote(text))
     return " ".join(words)
 
 

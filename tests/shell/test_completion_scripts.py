@@ -19,7 +19,8 @@ VALUES = {
 
 
 def required(name: str) -> list[str]:
-    return [f"{p.name}={VALUES[p.name]}" for p in load_wizard(name).parameters if p.required]
+    values = VALUES | ({"directory": "/srv/x"} if name == "exportfs" else {})  # its agent splits at spaces
+    return [f"{p.name}={values[p.name]}" for p in load_wizard(name).parameters if p.required]
 
 
 def test_library_has_the_common_wizards() -> None:
@@ -106,8 +107,8 @@ def test_wizards_expand_lists_and_conditions() -> None:
     text = load_wizard("n-plus-1").generate({"services": "a b", "nodes": "n1,n2", "spare": "n3"})
     assert "location b-on-its-node b 200: n2\n" in text and "location a-on-spare a 100: n3\n" in text
     web = load_wizard("web-server")
-    assert "Filesystem" not in web.generate({"ip": "::1"})
-    assert "group web web-fs web-ip" in web.generate({"ip": "::1", "device": "/dev/x"})
+    assert "Filesystem" not in web.generate({"ip": "2001:db8::1"})
+    assert "group web web-fs web-ip" in web.generate({"ip": "2001:db8::1", "device": "/dev/x"})
 
 
 def test_template_is_created_applied_and_deleted(hashell: Hashell, tmp_path: Path) -> None:

@@ -21,7 +21,9 @@ from hashell.model.secrets import is_secret
 
 # Prefix of the `new_form` argument that selects a wizard.
 WIZARD = "wizard:"
-_KINDS = {"number": "score", "list": "string", "pairs": "string", "path": "string", "port": "string"}
+#: The field kind for each kind of wizard parameter that a form checks while the user types. The wizard checks the rest.
+_KINDS = {"number": "score", "count": "integer", "copies": "integer", "virtual-ip": "ip", "local-or-virtual-ip": "ip"}
+_SAME_KINDS = ("id", "ip", "netmask", "node", "resource", "secret")
 
 
 def form_of(config: Configuration, agents: AgentDirectory, name: str) -> Form:
@@ -96,10 +98,11 @@ class WizardForm:
         return self._wizard.generate({name: value for name, value in given.items() if value})
 
     def _field(self, parameter: WizardParameter) -> Field:
+        kind = parameter.kind if parameter.kind in _SAME_KINDS else _KINDS.get(parameter.kind, "string")
         return Field(
             parameter.name,
             parameter.about,
-            kind="secret" if is_secret(parameter.name) else _KINDS.get(parameter.kind, parameter.kind),
+            kind="secret" if is_secret(parameter.name) else kind,
             required=parameter.required,
             default=free_id(self._config, parameter.default) if parameter.name == "id" else parameter.default,
             choices=self._choices(parameter.kind),

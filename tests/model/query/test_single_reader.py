@@ -65,6 +65,6 @@ def test_agents_are_read_through_the_query_layer() -> None:
 
 
 def test_there_is_one_list_of_true_values() -> None:
-    # These follow the parsers of the IPaddr2 agent and of sbd, not the CIB's.
-    external = ("ra/virtual_ip/", "stack/watchdog/sbd_options.py")
+    # These follow the parsers of resource agents and of sbd, not the CIB's.
+    external = ("ra/virtual_ip/", "authoring/parameter_kinds.py", "stack/watchdog/sbd_options.py")
     assert find_lines(TRUE_VALUES, ("model/values/scalars.py", *external)) == [], "use is_true or boolean"

@@ -66,7 +66,7 @@ def _describe_wizard(wizard: Wizard) -> dict[str, Any]:
             "required": p.required,
             "unique": False,
             "advanced": False,
-            "type": p.kind,
+            "type": "secret" if p.is_secret else p.kind,
             "value": p.default,
             "example": "",
         }

@@ -122,7 +122,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     if request.prepares:
         return ExitCode(load_handler("cluster.preparation:run_with_preparation")(session, wizard, given, commit=commit))
     values = wizard.values(given)
-    names = [each.name for each in wizard.parameters if each.kind == "secret" and not session.is_file]
+    names = [each.name for each in wizard.parameters if each.is_secret and not session.is_file]
     secrets = {name: values[name] for name in names if values[name] not in ("", PLACEHOLDER)}
     text = wizard.generate(given | dict.fromkeys(secrets, PLACEHOLDER))
     session.out(redact_configuration(text).rstrip("\n"))

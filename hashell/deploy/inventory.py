@@ -56,7 +56,10 @@ class Inventory:
             Kind.PEER_KEYS: in_etc(Path("/etc/pacemaker"), Path("/etc/booth")),
             Kind.TOKENS: in_etc(TOKEN_FILE, locate_ledger(TOKEN_FILE)),
             Kind.SSH_USERS: in_etc(USERS_FILE),
-            Kind.SETTINGS: [*settings_of("hashell", "hashell-serve", "pacemaker"), *in_etc(TOKEN_FILE.parent)],
+            Kind.SETTINGS: [
+                *settings_of("hashell", "hashell-exporter", "hashell-serve", "pacemaker"),
+                *in_etc(TOKEN_FILE.parent),
+            ],
             Kind.SECRETS: [secrets_folder(settings.state_dir)],
             Kind.AGENTS: [
                 settings.ocf_root / "resource.d",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from prometheus_client.core import GaugeMetricFamily
@@ -13,6 +13,7 @@ from prometheus_client.core import GaugeMetricFamily
 from hashell.model.fencing_proofs import read_proofs
 from hashell.model.query import CibQuery
 from hashell.model.values.scores import score
+from hashell.status.allowed_nodes import find_missing_replicas
 from hashell.status.dashboard.notices import notices_of
 from hashell.status.dashboard.problem import Problem
 from hashell.status.dashboard.problem_detection import problems_of
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from hashell.model.quorum.votes import Votes
     from hashell.model.replica_state import Replica
     from hashell.overview.crm_mon.facts import Facts
+    from hashell.status.dashboard.board import Board
     from hashell.status.membership.ring_status import RingView
 
 PREFIX = "ha_cluster_"
@@ -50,8 +52,14 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
     yield _plain("pacemaker_config_last_change", "When the configuration was last changed, epoch seconds", moment)
     yield _fencing_proofs(facts.cib)
     board = facts.board()
-    yield from replica_families(board.replicas)
-    yield _count_by_kind("problems", "Number of problems that `hashell status` reports", problems_of(board))
+    info = GaugeMetricFamily(PREFIX + "info", "1, with the cluster's name", labels=["cluster"])
+    info.add_metric([board.cluster_name], 1.0)
+    yield info
+    yield from replica_families(board.replicas, _find_unfit_replicas(facts, board))
+    problems = problems_of(board)
+    yield _count_by_kind("problems", "Number of problems that `hashell status` reports", problems)
+    outages = sum(each.down for each in problems)
+    yield _plain("outages", "Number of problems in which a resource is not running or not promoted", outages)
     yield _count_by_kind(
         "notices",
         "Number of notices that `hashell status` reports, such as disabled resources and configuration warnings",
@@ -59,8 +67,17 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
     )
 
 
-def replica_families(replicas: Sequence[Replica]) -> list[GaugeMetricFamily]:
-    """Return the metrics for the replicas' state, lag and pending settings, without those that have no value."""
+def _find_unfit_replicas(facts: Facts, board: Board) -> set[tuple[str, str]]:
+    """Return the clone and node of each replica that is missing, or has a problem other than blocked commits."""
+    unfit = {(each.subject, each.node) for each in board.replica_problems if not (each.notice or each.severe)}
+    for clone, nodes in find_missing_replicas(facts.ws):
+        if clone.promotable:
+            unfit.update((clone.id, node) for node in nodes)
+    return unfit
+
+
+def replica_families(replicas: Sequence[Replica], unfit: Iterable[tuple[str, str]]) -> list[GaugeMetricFamily]:
+    """Return the metrics for the replicas, without those that have no value. `unfit` holds clones and nodes."""
     labels = ["resource", "node"]
     states = GaugeMetricFamily(PREFIX + "replica_state", "1 for the state of each replica", labels=[*labels, "state"])
     lags = GaugeMetricFamily(PREFIX + "replica_lag_seconds", "How far a standby is behind its primary", labels=labels)
@@ -71,7 +88,11 @@ def replica_families(replicas: Sequence[Replica]) -> list[GaugeMetricFamily]:
         states.add_metric([each.resource, each.node, each.finding.state], 1.0)
         if each.finding.lag is not None:
             lags.add_metric([each.resource, each.node], each.finding.lag)
-    return [family for family in (states, lags, pending) if family.samples]
+    text = "1 for each replica that is missing, could not take over, is misconfigured or writes alone"
+    flags = GaugeMetricFamily(PREFIX + "replica_unfit", text, labels=["clone", "node"])
+    for place in sorted(unfit):
+        flags.add_metric(place, 1.0)
+    return [family for family in (states, lags, pending, flags) if family.samples]
 
 
 def _fencing_proofs(cib: etree._Element) -> GaugeMetricFamily:

@@ -21,11 +21,10 @@ from hashell import api
 from hashell.cli import main
 from hashell.client.sources import FileSource
 from hashell.exporter import health_collector
-from hashell.exporter.cluster_metrics import corosync_families, replica_families
+from hashell.exporter.cluster_metrics import corosync_families
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import build_parser as exporter
 from hashell.model.cib.feature_set import effective_feature_set
-from hashell.model.replica_state import Finding, Replica, State
 from hashell.model.schema import schema_names
 from hashell.model.text.xml_format import pretty
 from hashell.shell.command_definitions.root import root_level
@@ -39,7 +38,7 @@ from tests.status.clusters import cluster
 from tests.tui.stage import RING
 from tools.pages.errorcodes import list_reasons
 from tools.pages.exitcodes import EXIT_CODES
-from tools.pages.metrics import build_storage_families
+from tools.pages.metrics import build_replica_families, build_storage_families
 
 _KINDS = {str: "text", bool: "yes or no", int: "number", float: "number", type(None): "nothing"}
 #: Questions with an answer of their own form, and one for each way in which all others are answered.
@@ -108,7 +107,7 @@ def metrics() -> set[str]:
         families = [
             *registry.collect(),
             *corosync_families(RING),
-            *replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0), ("port",))]),
+            *build_replica_families(),
             *build_storage_families(),
             *health_collector.build_families(),
         ]

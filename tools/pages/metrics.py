@@ -85,6 +85,12 @@ def build_storage_families() -> list[GaugeMetricFamily]:
     ]
 
 
+def build_replica_families() -> list[GaugeMetricFamily]:
+    """Return the metrics of a sample replica."""
+    standby = Replica("db", "node2", False, Finding(State.BEHIND, lag=40), ("port",))
+    return replica_families([standby], [("db-clone", "node2")])
+
+
 def page() -> str:
     """Return the page with every metric's name, labels and help text."""
     with tempfile.TemporaryDirectory() as directory:
@@ -92,7 +98,7 @@ def page() -> str:
         cib.write_text(_CIB, encoding="utf-8")
         families = [*ClusterCollector(FileSource(cib)).collect(), *corosync_families(_RING)]
     families += [*build_storage_families(), *health_collector.build_families()]
-    families += replica_families([Replica("db", "node2", False, Finding(State.CURRENT, lag=0), ("port",))])
+    families += build_replica_families()
     rows = [
         (f"`{family.name}`", code_list(sorted(family.samples[0].labels)), family.documentation) for family in families
     ]

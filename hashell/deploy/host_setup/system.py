@@ -19,6 +19,7 @@ from hashell.model.exit_codes import ExitCode
 from hashell.model.hazards import Hazard
 
 UNIT = "hashelld.service"
+EXPORTER_UNIT = "hashell-exporter.service"
 _HERE = Path(__file__).parent
 _UNIT_PATH = Path("/etc/systemd/system") / UNIT
 #: The systemd generator that turns Pacemaker's and Corosync's units into proxies, and their SyslogIdentifier.
@@ -84,9 +85,10 @@ def run_accepting(host: Host, command: str, *hazards: Hazard) -> subprocess.Comp
     return result
 
 
-def unit_text(program: str) -> str:
-    """Return the text of hashelld.service with `program` as the executable."""
-    return (_HERE / UNIT).read_text().replace("/usr/local/bin/hashelld", program)
+def unit_text(program: str, unit: str = UNIT) -> str:
+    """Return the text of a bundled unit with `program` as the executable."""
+    name = "hashell" if unit == EXPORTER_UNIT else unit.removesuffix(".service")
+    return (_HERE / unit).read_text().replace(f"/usr/local/bin/{name}", program)
 
 
 def write_unit(host: Host, unit: str, program: str) -> None:
@@ -101,14 +103,22 @@ def write_unit(host: Host, unit: str, program: str) -> None:
 def _write_node_unit(host: Host) -> None:
     """Install hashell's systemd files on a host. Raises HashellError.
 
-    These are hashelld.service, a systemd generator, and drop-ins for the sbd, booth, corosync and pacemaker units.
+    These are the units of hashelld and the exporter, a systemd generator, and drop-ins for the sbd, booth, corosync
+    and pacemaker units.
     """
     host.write(_UNIT_PATH, unit_text(_program(host)).encode())
     for name, unit in _DROP_IN_UNITS.items():
         place = _UNIT_PATH.with_name(f"{unit}.d") / "with-hashelld.conf"
         host.write(place, (_HERE / f"{name}-with-hashelld.conf").read_bytes())
     _write_generator(host)
+    _write_exporter_unit(host)
     _exempt_from_needrestart(host)
+
+
+def _write_exporter_unit(host: Host) -> None:
+    """Write the exporter's unit to a host where hashell was installed with pip, without enabling it."""
+    program = Path(_program(host)).with_name("hashell")
+    host.write(_UNIT_PATH.with_name(EXPORTER_UNIT), unit_text(str(program), EXPORTER_UNIT).encode())
 
 
 def _exempt_from_needrestart(host: Host) -> None:
@@ -284,6 +294,7 @@ def set_unit_at_boot(host: Host, *, wanted: bool) -> bool:
         _write_node_unit(host)
     elif host.run(f"test -e /usr/lib/systemd/system-generators/{GENERATOR}").returncode:
         _write_generator(host)
+        _write_exporter_unit(host)
         _exempt_from_needrestart(host)
     result = host.run(f"systemctl daemon-reload && systemctl {verb} {UNIT}")
     if result.returncode:

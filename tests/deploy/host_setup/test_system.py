@@ -28,6 +28,7 @@ def test_a_bare_machine_gets_its_users_and_its_unit() -> None:
     assert told == ["node7: created group haclient, user hacluster, unit hashelld.service"]
     unit = written.pop("/etc/systemd/system/hashelld.service")
     assert unit == unit_text("/opt/bin/hashelld").encode()
+    assert b"\nExecStart=/opt/bin/hashell exporter " in written.pop("/etc/systemd/system/hashell-exporter.service")
     beside = {
         f"/etc/systemd/system/{name}.service.d/with-hashelld.conf"
         for name in ("sbd", "booth@", "corosync", "pacemaker")

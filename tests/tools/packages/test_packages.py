@@ -73,6 +73,24 @@ def test_purge_points_to_roots_cache_if_it_exists(tmp_path: Path) -> None:
     assert not said("sh", "-c", script, "postrm", "remove")
 
 
+@pytest.mark.parametrize("is_running", [True, False])
+def test_upgrade_restarts_only_a_running_exporter_and_removal_disables_it(tmp_path: Path, is_running: bool) -> None:
+    scripts = hooks.scripts(REPO, "hashell", debian=True)
+    (tmp_path / "lib").mkdir()
+    running = "hashell-exporter.service" if is_running else "none"
+    systemctl = f'systemctl() {{ if [ "$2" = is-active ]; then [ "$3" = {running} ]; else echo "$*"; fi; }}\n'
+
+    def list_calls(name: str, *arguments: str) -> list[str]:
+        script = re.sub("/usr/lib/(hashell|python3)|/run/systemd/system", str(tmp_path), scripts[name])
+        return [
+            line for line in said("sh", "-c", systemctl + script, name, *arguments).splitlines() if "export" in line
+        ]
+
+    assert list_calls("postinst", "configure", "1.5.0") == ["try-restart hashell-exporter.service"] * is_running
+    assert list_calls("prerm", "upgrade") == []
+    assert list_calls("prerm", "remove") == ["-q disable --now hashell-exporter.service"]
+
+
 def build(tree: Path, system: str, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Build the packages for one system and return their directory."""
     monkeypatch.setenv("PIP_NO_INDEX", "1")
@@ -107,6 +125,10 @@ def test_debian_build_produces_packages_and_an_apt_repository(
     importer = "import sys; sys.path.append(sys.argv[1]); import hashell.model.release as r, tiny; print(r.__file__)"
     assert said(sys.executable, "-ISc", importer, shell / "usr/lib/python3/dist-packages").startswith(str(site))
     assert "ExecStart=/usr/bin/hashell serve" in (shell / "usr/lib/systemd/system/hashell-serve.service").read_text()
+    exporter = (shell / "usr/lib/systemd/system/hashell-exporter.service").read_text()
+    assert "ExecStart=/usr/bin/hashell exporter" in exporter
+    assert "/etc/default/hashell-exporter\n" in (shell / "DEBIAN/conffiles").read_text()
+    assert (shell / "usr/share/hashell/prometheus-rules.yml").exists()
     assert "tiny 1.2: MIT" in (shell / "usr/share/doc/hashell/copyright").read_text()
     assert f"Depends: hashell (= {version}-1~deb13)" in (node / "DEBIAN/control").read_text()
     assert (node / "usr/share/man/man8/hashelld.8.gz").exists()
@@ -168,6 +190,7 @@ def test_missing_build_tools_are_reported_together(
 def test_distribution_libraries_satisfy_the_requirements() -> None:
     for release in contents.releases(REPO).values():
         wanted = {name: Requirement(line) for name, line in libraries.wanted(REPO, release.python).items()}
+        assert "prometheus-client" in wanted, "the exporter's unit must start without further packages"
         for name, (version, _) in release.provided.items():
             assert name not in wanted or version in wanted[name].specifier, f"{release.title}: {name} {version}"
 

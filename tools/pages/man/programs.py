@@ -54,6 +54,7 @@ ENVIRONMENT = """\
     HASHELL_EMBEDDED_DIR  the directory of the embedded cluster
     HASHELL_SCRIPTS  additional script directories, separated by semicolons
     HASHELL_WEB_TOKEN  the access token of `monitor --web`, instead of a random one
+    HASHELL_EXPORTER_OPTIONS  the options of hashell-exporter.service, set in `/etc/default/hashell-exporter`
     HASHELL_SERVE_OPTIONS  the options of hashell-serve.service, set in `/etc/default/hashell-serve`
     EDITOR, PAGER  the editor and pager to use
     NO_COLOR  disable coloured output

@@ -10,6 +10,9 @@ from typing import cast
 import pytest
 
 from hashell.client.host import Host
+from hashell.deploy.cluster_init import conf_text
+from hashell.deploy.own_files import find_own_content
+from hashell.deploy.setup_options import Options
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands.cluster import all_nodes
@@ -30,6 +33,8 @@ def copy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         return run_locally(hosts[0], command if host.local else command.replace(path.name, host.name), data)
 
     monkeypatch.setattr(Host, "run", run)
+    conf = conf_text([{f"node{number}": f"192.0.2.{number}" for number in (1, 2, 3)}], Options())
+    monkeypatch.setattr(Host, "conf", lambda host: conf)
     monkeypatch.setattr(all_nodes, "this_host", lambda: hosts[0])
     monkeypatch.setattr(all_nodes, "chosen_hosts", lambda _, names: [h for h in hosts if h.name in names] or hosts)
     monkeypatch.setattr(all_nodes, "install_file", lambda _, host, file: received.append(host.name))
@@ -82,6 +87,24 @@ def test_file_that_would_remove_the_name_of_one_node_reaches_no_node(copy, text:
 )
 def test_shared_file_is_copied(copy, text: str) -> None:
     assert copy(text, node2=text) == ["node2", "node3"]
+
+
+@pytest.mark.parametrize("text", ["server_name node{}.example.com;", "listen 192.0.2.{}:80;", "address: 192.0.2.{}/24"])
+def test_file_in_which_each_node_has_its_own_name_or_address_reaches_no_node(copy, text):
+    with pytest.raises(HashellError, match="node3"):
+        copy(text.format(1), node3=text.format(3))
+
+
+@pytest.mark.parametrize(
+    ("text", "present"), [("servers node1 node2", "servers node2"), ("listen 192.0.2.100", "listen 192.0.2.2")]
+)
+def test_file_that_names_both_nodes_or_neither_is_copied(copy, text, present):
+    assert copy(text, "node2", node2=present) == ["node2"]
+
+
+def test_identity_of_a_host_is_not_copied():
+    file = SimpleNamespace(path=Path("/etc/ssh/ssh_host_rsa_key"))
+    assert find_own_content(file, None, [])
 
 
 def test_file_is_copied_to_the_node_that_it_names(copy) -> None:

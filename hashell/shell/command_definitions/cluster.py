@@ -140,7 +140,7 @@ def _operation_commands() -> tuple[Command, ...]:
                 (Argument("FILE", "files"), nodes),
                 "copy FILE [NODE…]\n\nKeeps the file's owner, group and mode.\n"
                 "Missing directories are created like those on this host.\n"
-                "Without -F, refuses a PostgreSQL file whose primary_conninfo has a node's own name.",
+                "Without -F, refuses a file that is specific to its node, such as one with its own address.",
                 example="copy /etc/motd", needs="machine",
                 crmsh="same", changes_hosts=True),
         Command("diff", "cluster.all_nodes:diff", "compare a file on all nodes",

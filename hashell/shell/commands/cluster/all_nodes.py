@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import difflib
 import hashlib
-import re
-import shlex
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -13,7 +11,8 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, chosen_hosts, local_or_first, this_host
 from hashell.deploy.corosync.conf_updates import check_current
-from hashell.deploy.node_files import NodeFile, install_file, read_files
+from hashell.deploy.node_files import install_file, read_files
+from hashell.deploy.own_files import find_own_content
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
 from hashell.model.secrets import redact_diff, redact_file
@@ -24,8 +23,6 @@ from hashell.system.limited_reads import read_file
 
 #: A copied or compared file passes through memory several times.
 _MAX_BYTES = 128 << 20
-_CONNINFO = re.compile(rb"^[ \t]*primary_conninfo[ \t=]+('(?:[^'\\\n]|\\.|'')*')", re.IGNORECASE | re.MULTILINE)
-_APPLICATION_NAME = re.compile(rb"\bapplication_name *= *[\\']*([\w.-]+)")
 
 
 def run(session: Session, words: list[str]) -> ExitCode:
@@ -77,38 +74,14 @@ def copy(session: Session, words: list[str]) -> None:
         check_current(own.conf(), own.name, others)
     file = read_files(this_host(), [path])[path]
     if not session.options.force:
-        _require_shared(file, others, chosen_hosts(session.environ(), []))
+        nodes = chosen_hosts(session.environ(), [])
+        for host in others:
+            if cause := find_own_content(file, host, nodes):
+                hint = "edit this file on each node, or copy a separate file with the shared part; -F copies it anyway"
+                raise failed(f"cannot copy {path} to {host.name}: {cause}", hint, reason="force-required")
     for host in others:
         install_file(session.tell, host, file)
         session.note(f"{path} copied to {host.name}")
-
-
-def _require_shared(file: NodeFile, targets: list[Host], nodes: list[Host]) -> None:
-    """Raise HashellError if a copy would give a PostgreSQL standby another node's name, or remove its own.
-
-    The primary recognizes its synchronous standbys by their names, so every commit would hang.
-    """
-    name = _read_standby_name(file.data)
-    for host in (each for each in targets if each.name.lower() != name):
-        if name in {node.name.lower() for node in nodes}:
-            cause = f"its primary_conninfo has the name of {name}"
-        else:
-            lines = host.run(f"grep -ais primary_conninfo -- {shlex.quote(str(file.path))}").stdout
-            if _read_standby_name(lines) != host.name.lower():
-                continue
-            cause = f"it would remove the name of {host.name} from primary_conninfo"
-        raise failed(
-            f"cannot copy {file.path} to {host.name}: {cause}, which can block every commit",
-            "edit this file on each node, or copy a separate file with the shared settings; -F copies it anyway",
-            reason="force-required",
-        )
-
-
-def _read_standby_name(settings: bytes) -> str:
-    """Return the application_name in the last primary_conninfo of a file, in lower case, or ""."""
-    values = _CONNINFO.findall(settings)
-    names = _APPLICATION_NAME.findall(values[-1]) if values else []
-    return names[-1].decode().lower() if names else ""
 
 
 def diff(session: Session, words: Arguments) -> None:

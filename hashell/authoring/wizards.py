@@ -148,6 +148,9 @@ class Wizard:
 
         Raises HashellError.
         """
+        if not self.text:
+            hint = f"script run {self.name} prepare=yes"
+            raise failed(f"the wizard {self.name} only prepares hosts", hint, reason="missing-argument")
         values = self.values(given)
         lines: list[str] = []
         for number, line in enumerate(self.text.strip().splitlines(), 1):

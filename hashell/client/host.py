@@ -123,11 +123,11 @@ class Host:
             reason="host-unreachable",
         )
 
-    def open(self, command: str) -> subprocess.Popen[bytes]:
+    def open(self, command: str, *, is_detached: bool = True) -> subprocess.Popen[bytes]:
         """Start a long-running shell command on the host, and return a process with pipes for stdin and stdout.
 
-        The command ends when the caller closes the connection. Ctrl-C does not kill it, so the caller can still use it
-        to clean up after an interrupt. Raises HashellError if there is no SSH client.
+        The command ends when the caller closes the connection. If it `is_detached`, Ctrl-C does not kill it, so the
+        caller can still use it to clean up after an interrupt. Raises HashellError if there is no SSH client.
         """
         with needing_ssh(self.name):
             return subprocess.Popen(
@@ -136,7 +136,7 @@ class Host:
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.DEVNULL,
-                start_new_session=True,
+                start_new_session=is_detached,
             )
 
     def read_optional(self, path: Path) -> bytes | None:

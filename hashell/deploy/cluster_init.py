@@ -62,7 +62,7 @@ class Survey:
     warnings: Sequence[Diagnostic]
     is_complete: bool  #: every named host was reached
     further_links: Sequence[Mapping[str, str]] = ()
-    is_created: bool = False  #: the cluster exists, so `cluster init` has nothing to do
+    existing: CorosyncText | None = None  #: the cluster exists, so at most some hosts have to join it
     unfinished: CorosyncText | None = None  #: the corosync.conf of an interrupted `cluster init`, which is continued
 
     @property
@@ -107,19 +107,28 @@ def own_addresses(options: Options) -> list[str]:
 
 def is_already_created(old: CorosyncText, options: Options) -> bool:
     """Return whether the existing corosync.conf has the requested cluster name, local addresses, hosts and voters."""
-    links = old.links().values()
-    own = [of_link.get(local_hostname(), "") for of_link in links]
-    if (options.hosts or options.voters) and len(options.addresses) < 2:
-        own = own[:1]  # the user may have accepted a second link
     return (
         old.cluster == options.cluster
-        and own == own_addresses(options)
-        and all(_find_node(old, word) for word in options.hosts)
-        and all(_find_node(old, word) in old.voters() for word in options.voters)
+        and _has_own_addresses(old, options)
+        and all(find_node(old, word) for word in options.hosts)
+        and all(find_node(old, word) in old.voters() for word in options.voters)
     )
 
 
-def _find_node(text: CorosyncText, word: str) -> str:
+def may_grow(old: CorosyncText, options: Options) -> bool:
+    """Return whether the options describe the cluster of the existing corosync.conf, perhaps with other hosts."""
+    is_same = old.cluster == options.cluster and not options.stage
+    return is_same and (not options.addresses or _has_own_addresses(old, options))
+
+
+def _has_own_addresses(old: CorosyncText, options: Options) -> bool:
+    own = [of_link.get(local_hostname(), "") for of_link in old.links().values()]
+    if (options.hosts or options.voters) and len(options.addresses) < 2:
+        own = own[:1]  # the user may have accepted a second link
+    return own == own_addresses(options)
+
+
+def find_node(text: CorosyncText, word: str) -> str:
     """Return the name of the node that HOST or USER@HOST identifies in a corosync.conf, or ""."""
     host = parse_ssh_host(word).name
     if host in text.names():
@@ -132,7 +141,7 @@ def read_unfinished(options: Options) -> CorosyncText | None:
     """Return the corosync.conf with which an interrupted `cluster init` began to create this very cluster, if any."""
     try:
         text = CorosyncText(read_text(_locate_unfinished()))
-        named = {local_hostname(), *(_find_node(text, word) for word in (*options.hosts, *options.voters))}
+        named = {local_hostname(), *(find_node(text, word) for word in (*options.hosts, *options.voters))}
         return text if not options.stage and is_already_created(text, options) and named == {*text.names()} else None
     except (OSError, HashellError):
         return None

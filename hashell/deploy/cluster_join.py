@@ -73,6 +73,8 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 from hashell.system.limited_reads import read_text
 
+#: A repeated `cluster init` writes this on a host that it adds, and continues there until the join has deleted it.
+UNFINISHED_JOIN = Path("/var/lib/hashell/unfinished/join")
 _RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"
 _PACEMAKER = "pgrep -x pacemakerd >/dev/null"  # hashell's daemons are named hashelld
 _ONLINE_SECONDS = 120.0
@@ -404,7 +406,9 @@ def join(progress: ProgressCallback, running: LocalCluster, options: Options, jo
             token_ms, reason = choose_token_timeout(measure_latency([here, *now.others]))
             note(progress, f"a third vote makes fast failover possible; switching to {reason}")
             now = replace(now, token_ms=token_ms)
-        return execute_plan(plan(running, options, now), progress)
+        code = execute_plan(plan(running, options, now), progress)
+    here.remove(UNFINISHED_JOIN)
+    return code
 
 
 def _exchange_ssh_keys(progress: ProgressCallback, joining: JoinTarget) -> None:

@@ -22,7 +22,7 @@ from hashell.deploy.progress_events import ProgressCallback, warn
 from hashell.deploy.secrets.provisioning import fetch_cib
 from hashell.deploy.setup_options import Options
 from hashell.lightclass import replace
-from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, read_proofs
+from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, UNPROVED, read_proofs
 from hashell.model.hazards import Hazard
 from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
@@ -58,21 +58,21 @@ def inspect(
 
 
 def forget_fencing_proof(progress: ProgressCallback, target: JoinTarget) -> None:
-    """Delete the record of the node's last drill, which tested the former host. Raises HashellError.
+    """Void the record of the node's last drill, which tested the former host. Raises HashellError.
 
     The next drill then evacuates the node first, in case its fence device does not control the new host.
     """
     name = local_hostname()
     if is_cluster_running(NodeSettings()) or not read_proofs(CibQuery(fetch_cib(target.contact))).get(name):
         return
-    own = shlex.join(["hashell", "node", "attribute", name, "delete", PROOF_ATTRIBUTE])
-    other = shlex.join(["crm_attribute", "--node", name, "--name", PROOF_ATTRIBUTE, "--delete"])
+    own = shlex.join(["hashell", "node", "attribute", name, "set", PROOF_ATTRIBUTE, UNPROVED])
+    other = shlex.join(["crm_attribute", "--node", name, "--name", PROOF_ATTRIBUTE, "--update", UNPROVED])
     has_hashell = target.contact.run("command -v hashell").returncode == 0
     result = run_accepting(target.contact, own if has_hashell else other, Hazard.NO_QUORUM)
     if result.returncode:
         warn(
             progress,
-            f"cannot delete the record that the former host's fencing was proved: {last_line(result.stderr)}",
+            f"cannot void the record that the former host's fencing was proved: {last_line(result.stderr)}",
             f"before the next drill, run: {own}",
         )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 import socket
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 
 from hashell.client.diagnostics import Note, Warned, failed
@@ -17,12 +17,11 @@ from hashell.deploy.host_setup.addresses import address_in_same_subnet, check_ad
 from hashell.deploy.host_setup.clocks import CLOCK_REMEDY, describe_skew
 from hashell.deploy.host_setup.ports import check_port
 from hashell.deploy.host_setup.system import has_firewalld, needs_unit
-from hashell.deploy.progress_events import ProgressCallback, note
+from hashell.deploy.node_control import is_cluster_running
+from hashell.deploy.progress_events import ProgressCallback
 from hashell.deploy.setup_options import Options
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
-
-__all__ = ["Survey", "refuse", "survey_new_cluster"]
 
 _COROSYNC_PORT = 5405  # of link 0; each further link uses the next port
 
@@ -36,7 +35,7 @@ def refuse(problems: Sequence[Diagnostic]) -> None:
 
 
 @contextmanager
-def _collect(problems: list[Diagnostic]) -> Iterator[None]:
+def collect(problems: list[Diagnostic]) -> Iterator[None]:
     """Add the error that ends a block to `problems`."""
     try:
         yield
@@ -50,54 +49,63 @@ def survey_new_cluster(progress: ProgressCallback, options: Options) -> Survey:
     Nothing is changed, except that ssh records new host keys, and that a password login authorizes root's key.
     """
     problems: list[Diagnostic] = []
-    is_created = False
+    is_created = may_grow = False
+    old: CorosyncText | None = None
     own: list[str] = []
     unfinished = cluster_init.read_unfinished(options)
-    with _collect(problems):
+    with collect(problems):
         own = cluster_init.own_addresses(options)
-    with _collect(problems):
+    with collect(problems):
         old = cluster_init.read_existing_cluster()
         is_created = old is not None and cluster_init.is_already_created(old, options)
-        if not is_created:
+        may_grow = old is not None and cluster_init.may_grow(old, options)
+        if not (is_created or may_grow):
             cluster_init.check_stopped(old)
-    named = _list_other_hosts(progress, options, problems)
-    reached = _log_in(progress, named, problems, terminal=options.terminal)
+    named = _list_other_hosts(options, problems)
+    reached = log_in(progress, named, problems, options)
     hosts = _name_hosts(reached, problems)
     links = _choose_links(own, hosts, problems, ipv6=options.ipv6)
     confs = _read_confs(hosts, problems)
     if unfinished is not None and not _can_continue(unfinished, hosts, confs):
         unfinished = None
-    is_created = is_created and unfinished is None
+    existing = None
+    if unfinished is None:
+        others = [conf for name, conf in confs.items() if not hosts[name].local and name in conf.names()]
+        listing = [conf for conf in others if conf.cluster == options.cluster and local_hostname() in conf.names()]
+        if is_created or (may_grow and (listing or is_cluster_running(this_host().settings))):
+            existing = old
+        elif old is None and listing and not options.stage:  # this host was reinstalled
+            existing = listing[0]
     warnings: list[Diagnostic] = []
-    if not is_created:
-        problems += _check_membership(hosts, confs, unfinished)
-        for found in map_hosts(hosts.values(), lambda host: _check_daemons(host, install=options.install)):
+    if existing is None:
+        problems += _check_membership(hosts, confs, unfinished, options.cluster)
+        for found in map_hosts(hosts.values(), lambda host: check_daemons(host, install=options.install)):
             problems += found
-        with _collect(problems):
+        with collect(problems):
             if options.admin and unfinished is None:
                 check_address_free(options.admin, links[0])
         with suppress(HashellError):  # a host was lost just now, which the next step reports
-            warnings = [*_check_names(hosts), *_check_clocks(hosts), *_check_links(hosts, links)]
+            warnings = [*map(as_warning, check_network(hosts, links, hosts))]
     voter_names = {parse_ssh_host(word).name for word in options.voters}
     voters = {name: host for name, host in hosts.items() if host.name in voter_names and not host.local}
     return Survey(
         nodes={name: host for name, host in hosts.items() if name not in voters},
         voters=voters,
         addresses=links[0],
-        problems=[] if is_created else problems,
-        warnings=[*map(_as_warning, problems)] if is_created else warnings,
+        problems=problems,
+        warnings=warnings,
         is_complete=len(hosts) == len(named) + 1,
         further_links=links[1:],
-        is_created=is_created,
+        existing=existing,
         unfinished=unfinished,
     )
 
 
-def _as_warning(problem: Diagnostic) -> Diagnostic:
+def as_warning(problem: Diagnostic) -> Diagnostic:
     return Warned(message=problem.text(), hint=problem.remedy())
 
 
-def _list_other_hosts(progress: ProgressCallback, options: Options, problems: list[Diagnostic]) -> list[Host]:
+def _list_other_hosts(options: Options, problems: list[Diagnostic]) -> list[Host]:
     """Return the requested nodes and then the voters, without duplicates or the local host."""
     found: dict[str, Host] = {}
     for words, is_voter in ((options.hosts, False), (options.voters, True)):
@@ -111,23 +119,20 @@ def _list_other_hosts(progress: ProgressCallback, options: Options, problems: li
                 message = f"{host.name} cannot be both a full node and a voter"
                 hint = "name a further host with --voter; this host and those given with -N are full nodes"
                 problems.extend(failed(message, hint, reason="conflicting-arguments").diagnostics)
-            elif is_local:
-                included = "which is always included in the new cluster and need not be listed"
-                note(progress, f"{host.name} is the local host, {included}")
-            else:
+            elif not is_local:
                 found.setdefault(address, host)
     return list(found.values())
 
 
-def _log_in(
-    progress: ProgressCallback, hosts: Sequence[Host], problems: list[Diagnostic], *, terminal: bool
+def log_in(
+    progress: ProgressCallback, hosts: Sequence[Host], problems: list[Diagnostic], options: Options
 ) -> list[Host]:
     """Return the hosts that accept a login, and check that this host will accept theirs."""
     reached = []
     for host in hosts:
-        with _collect(problems):
-            reached.append(ssh_keys.reach(progress, host, terminal=terminal))
-    with _collect(problems):
+        with collect(problems):
+            reached.append(ssh_keys.reach(progress, host, terminal=options.terminal, trusts=options.trusts_key))
+    with collect(problems):
         ssh_keys.check_own_sudo(reached)
     return reached
 
@@ -136,7 +141,7 @@ def _name_hosts(others: Sequence[Host], problems: list[Diagnostic]) -> dict[str,
     """Return this host and those of `others` that run commands as root, by their unique node names."""
     hosts = {local_hostname(): this_host()}
     for host in others:
-        with _collect(problems):
+        with collect(problems):
             name = host.run("hostname -s").stdout.decode().strip() or host.name
             if name in hosts:
                 first = "this host" if hosts[name].local else hosts[name].name
@@ -158,7 +163,7 @@ def _choose_links(
     """
     links: list[dict[str, str]] = [{} for _ in own]
     for name, host in hosts.items():
-        with _collect(problems):
+        with collect(problems):
             for number, address in enumerate(own):
                 beside = address if host.local else address_in_same_subnet(address, host)
                 if not beside and number:
@@ -184,7 +189,7 @@ def _read_confs(hosts: Mapping[str, Host], problems: list[Diagnostic]) -> dict[s
     """Return the corosync.conf of each host that is in a cluster."""
     confs = {}
     for name, host in hosts.items():
-        with _collect(problems):
+        with collect(problems):
             if (conf := conf_updates.read_cluster_conf(host)) is not None:
                 confs[name] = conf
     return confs
@@ -201,21 +206,22 @@ def _can_continue(unfinished: CorosyncText, hosts: Mapping[str, Host], confs: Ma
 
 
 def _check_membership(
-    hosts: Mapping[str, Host], confs: Mapping[str, CorosyncText], unfinished: CorosyncText | None
+    hosts: Mapping[str, Host], confs: Mapping[str, CorosyncText], unfinished: CorosyncText | None, cluster: str
 ) -> Iterator[Diagnostic]:
     for name, conf in confs.items():
         if not hosts[name].local and str(conf) != str(unfinished):
+            adding = f"to add this host, run the command on {name}, with -N {local_hostname()}; otherwise "
             yield from failed(
                 f"{hosts[name].name} is in cluster {conf.cluster} already",
-                f"remove it from that cluster first: cluster remove {name}",
+                f"{adding * (conf.cluster == cluster)}remove it from that cluster first: cluster remove {name}",
                 reason="already-in-cluster",
             ).diagnostics
 
 
-def _check_daemons(host: Host, *, install: bool) -> list[Diagnostic]:
+def check_daemons(host: Host, *, install: bool) -> list[Diagnostic]:
     """Return the problem if a host lacks hashelld and will not get it."""
     problems: list[Diagnostic] = []
-    with _collect(problems):
+    with collect(problems):
         if packages.has_program(host, "hashelld"):
             return []
         if install:
@@ -229,27 +235,38 @@ def _check_daemons(host: Host, *, install: bool) -> list[Diagnostic]:
     return problems
 
 
+def check_network(
+    hosts: Mapping[str, Host], links: Sequence[Mapping[str, str]], new: Collection[str]
+) -> list[Diagnostic]:
+    """Return the problems of the hosts' names, and of the clocks and Corosync ports of the `new` ones."""
+    clocks = _check_clocks({name: hosts[name] for name in new})
+    return [*_check_names(hosts), *clocks, *_check_links(hosts, links, new)]
+
+
 def _check_names(hosts: Mapping[str, Host]) -> Iterator[Diagnostic]:
-    """Warn about each host that cannot resolve the names by which it will log in to the other nodes."""
+    """Report each host that cannot resolve the names by which it will log in to the other nodes."""
     is_usable = "getent ahosts $name | grep -qvE '^(127\\.|::1 )'"
     command = f"for name in {shlex.join(hosts)}; do {is_usable} || echo $name; done"
     for name, result in zip(hosts, map_hosts(hosts.values(), lambda host: host.run(command))):
         if unknown := [other for other in result.stdout.decode(errors="replace").split() if other != name]:
-            yield Warned(
-                message=f"{name} resolves {', '.join(unknown)} to no address or to a loopback address, so commands "
+            yield from failed(
+                f"{name} resolves {', '.join(unknown)} to no address or to a loopback address, so commands "
                 "there cannot log in to all nodes",
-                hint=f"add each node's address and name to /etc/hosts on {name}",
-            )
+                f"add each node's address and name to /etc/hosts on {name}",
+                reason="no-address",
+            ).diagnostics
 
 
 def _check_clocks(hosts: Mapping[str, Host]) -> Iterator[Diagnostic]:
     for name, host in hosts.items():
         if not host.local and (skew := describe_skew(host, name)):
-            yield Warned(message=skew, hint=CLOCK_REMEDY)
+            yield from failed(skew, CLOCK_REMEDY, reason="cluster-unhealthy").diagnostics
 
 
-def _check_links(hosts: Mapping[str, Host], links: Sequence[Mapping[str, str]]) -> Iterator[Diagnostic]:
-    """Warn about blocked Corosync ports, except on hosts with firewalld, in which `cluster init` opens them."""
+def _check_links(
+    hosts: Mapping[str, Host], links: Sequence[Mapping[str, str]], new: Collection[str]
+) -> Iterator[Diagnostic]:
+    """Report blocked Corosync ports, except on hosts with firewalld, in which `cluster init` opens them."""
     tested = {name: host for name, host in hosts.items() if not has_firewalld(host)}
     for number, link in enumerate(links):
-        yield from map(_as_warning, check_port(tested, link, "udp", _COROSYNC_PORT + number))
+        yield from check_port(tested, link, "udp", _COROSYNC_PORT + number, new)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from ipaddress import ip_address
 
 from hashell.client.diagnostics import failed
@@ -37,6 +38,8 @@ class Options:
     device: dict[str, str] = field(default_factory=dict)
     heuristics: dict[str, str] = field(default_factory=dict)
     terminal: bool = False  # ssh may prompt for a password
+    #: decides whether to trust a host's changed SSH keys, given its name and their fingerprints
+    trusts_key: Callable[[str, str], bool] | None = None
     force: bool = False
     accepts_timing: bool = False  # the user has accepted the risk of unsafe timeouts
     expects_fencing: bool = False  # a later line of the script configures fencing

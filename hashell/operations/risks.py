@@ -78,13 +78,14 @@ def find_risks(
     named: Collection[str] = (),
     outage: bool = False,
     is_recovery: bool = False,
+    with_hosts: bool = True,
 ) -> list[Risk]:
     """Return the risks of changing the CIB of the cluster `source` from `before` to `after`.
 
     `named` lists the resources that the user asked to stop, which need no announcement. With `outage`, it is also a
     risk that a running resource is left without a node.
     """
-    risks = find_commit_risks(before, after, source, is_recovery=is_recovery)
+    risks = find_commit_risks(before, after, source, is_recovery=is_recovery, with_hosts=with_hosts)
     try:
         if outage and (words := predict_outage(before, after).words()):
             risks.append(Risk(Harm.OUTAGE, words, question=f"{words[:1].upper()}{words[1:]}"))
@@ -104,11 +105,12 @@ def find_commit_risks(
     *,
     may_log_in: bool = False,
     is_recovery: bool = False,
+    with_hosts: bool = True,
 ) -> list[Risk]:
     """Return the risks that every commit announces: those that its plan of actions does not show.
 
     `agents` is as for `find_hazards`, and `may_log_in` as for `find_host_risks`. A change that `is_recovery`, such
-    as a fencing, does not wait for the replicas' answers.
+    as a fencing, does not wait for the replicas' answers. The hosts' settings count only `with_hosts`.
     """
     risks = [*find_configuration_risks(before, after, agents), *find_address_risks(before, after, source)]
     risks += _find_stale_starts(before, after, source)
@@ -119,7 +121,7 @@ def find_commit_risks(
         if not any(isinstance(risk.warning, RecordOverridden) for risk in risks):
             risks += _find_outdated_promotions(before, after)
         if not is_acl_filtered(before):
-            risks += find_host_risks(before, after, source, may_log_in=may_log_in)
+            risks += find_host_risks(before, after, source, may_log_in=may_log_in) if with_hosts else ()
             risks += find_unfit_targets(before, after, source)
             risks += () if is_recovery else find_unready_successors(before, after, source)
     except HashellError as error:  # the change may be the one that repairs the configuration

@@ -80,6 +80,7 @@ class Session(Context):
         self.ignore_shadow = False  # `cib use live` has overridden CIB_shadow
         self.has_failed_switch = False  #: a script failed to select the CIB that its next commands are meant for
         self.expects_fencing = False  #: a wizard of the running script will configure fencing
+        self.early_wizards: list[list[str]] = []  #: the arguments of its wizards that prepare a host before it joins
         self.host_change_count = 0  #: how many of the connection's changes were made to hosts, not to the CIB
         self.place: Place | None = None  #: the line of a script that is running
         self.definitions: dict[str, Place] = {}  # the line at which a script defined each id

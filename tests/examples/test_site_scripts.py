@@ -104,11 +104,11 @@ def run_first_line(tmp_path, monkeypatch, capsys):
 
     def build_job(wizard, *arguments):
         preparation = SimpleNamespace(provides_fencing=wizard.name.startswith("fencing"))
-        return SimpleNamespace(preparation=preparation, problems=[], warnings=[], describe=list)
+        return SimpleNamespace(name=wizard.name, preparation=preparation, problems=[], warnings=[], describe=list)
 
     def init(session, words):
         cluster = SimpleNamespace(settle=lambda: None, configure=lambda statements: None)
-        cluster_init.first_start(cluster, setup._options(session, words, "init"), session.tell)
+        cluster_init.first_start(cluster, setup.read_options(session, words, "init"), session.tell)
         return ExitCode.ERROR
 
     monkeypatch.setattr(os, "geteuid", lambda: 0)

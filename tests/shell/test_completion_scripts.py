@@ -49,7 +49,12 @@ def test_wizard_for_data_is_refused_without_fencing(hashell: Hashell, cib_file: 
     assert cib_file.read_text() == before
 
 
-@pytest.mark.parametrize("name", wizard_names())
+def test_wizard_without_statements_needs_the_preparation(hashell: Hashell, cib_file: Path) -> None:
+    result = hashell("script", "run", "exporter")
+    assert result.code != 0 and "prepare=yes" in result.err
+
+
+@pytest.mark.parametrize("name", [name for name in wizard_names() if name != "exporter"])
 def test_every_script_runs(hashell: Hashell, cib_file: Path, name: str) -> None:
     """With fencing, no wizard needs a risk to be accepted."""
     enable_fencing(hashell)

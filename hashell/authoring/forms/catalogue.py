@@ -76,7 +76,8 @@ def list_catalogue(config: Configuration, installed: Iterable[str] = (), *, only
         with suppress(HashellError):  # skip a user's wizard that cannot be loaded
             wizard = load_wizard(name)
             absent = only and not _agents_of(wizard) <= there
-            found.append(_addable(what, name, wizard.summary, known.get(what, ""), places.get(what, 0), absent))
+            if wizard.text:  # otherwise it only prepares hosts
+                found.append(_addable(what, name, wizard.summary, known.get(what, ""), places.get(what, 0), absent))
     for element in config.objects():
         if element.tag == "template":
             name = object_id(element)

@@ -257,13 +257,17 @@ def _install(progress: ProgressCallback, host: Host, place: Repository, program:
 
 
 def format_apt_install(*arguments: str) -> str:
-    """Return a shell command that runs `apt-get install`, and is safe to interrupt and to repeat.
+    """Return a shell command that runs `apt-get install`, and is safe to interrupt and to repeat."""
+    return format_detached("/run/hashell-install.lock", _APT, *arguments)
 
-    apt runs in its own session and writes to a file, so that it finishes after Ctrl-C or a lost connection. A repeated
-    command waits for it.
+
+def format_detached(lock: str, script: str, *arguments: str) -> str:
+    """Return a shell command that runs a script under a lock, for which a repeated command waits.
+
+    The script runs in its own session and writes to a file, so that it finishes after Ctrl-C or a lost connection.
     """
-    apt = shlex.join(["setsid", "-w", "flock", "-o", "/run/hashell-install.lock", "sh", "-c", _APT, "sh", *arguments])
-    return f'(log=$(mktemp); {apt} >"$log" 2>&1 </dev/null; code=$?; cat "$log"; rm "$log"; exit $code)'
+    run = shlex.join(["setsid", "-w", "flock", "-o", lock, "sh", "-c", script, "sh", *arguments])
+    return f'(log=$(mktemp); {run} >"$log" 2>&1 </dev/null; code=$?; cat "$log"; rm "$log"; exit $code)'
 
 
 def report_kept_files(host: str, output: bytes) -> list[Diagnostic]:

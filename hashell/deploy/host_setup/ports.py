@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 
 from hashell.client.diagnostics import CommandFailed
@@ -46,16 +46,21 @@ for my $address (@addresses) {
 """
 
 
-def check_port(nodes: Mapping[str, Host], addresses: Mapping[str, str], protocol: str, port: int) -> list[Diagnostic]:
-    """Return an error for each host that does not receive "tcp" or "udp" on a port from all the others.
+def check_port(
+    nodes: Mapping[str, Host], addresses: Mapping[str, str], protocol: str, port: int, receivers: Collection[str]
+) -> list[Diagnostic]:
+    """Return an error for each of the `receivers` that does not get "tcp" or "udp" on a port from all other nodes.
 
-    A port that is in use is not tested, and neither is a host that is unreachable or lacks Perl.
+    The test occupies the port, so a node on which its service may start must not be a receiver. A port that is in use
+    is not tested, and neither is a host that is unreachable or lacks Perl.
     """
     hosts = {name: host for name, host in nodes.items() if name in addresses}
     if len(hosts) < 2:
         return []
     listeners = {
-        name: host.open(_format_perl(_LISTEN, protocol, port, addresses[name])) for name, host in hosts.items()
+        name: host.open(_format_perl(_LISTEN, protocol, port, addresses[name]))
+        for name, host in hosts.items()
+        if name in receivers
     }
     names = {id(host): name for name, host in hosts.items()}
 

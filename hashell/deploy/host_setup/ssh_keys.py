@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import shlex
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, local_hostname, map_hosts, needing_ssh, this_host
@@ -110,14 +110,18 @@ def _repair_login(
     raise host.explain_unreachable(reached.stderr)
 
 
-def reach(progress: ProgressCallback, host: Host, *, terminal: bool) -> Host:
+def reach(
+    progress: ProgressCallback, host: Host, *, terminal: bool, trusts: Callable[[str, str], bool] | None = None
+) -> Host:
     """Return a future peer with a login that works. Raises HashellError.
 
     If no user is named or stored and the host refuses root's keys, the user who called sudo is tried: first with
-    keys, and then with a password. Root's password is the last resort.
+    keys, and then with a password. Root's password is the last resort. `trusts` decides on changed host keys.
     """
     caller = replace(host, user=find_sudo_caller())
     reached = _try_login(host)  # only once, because sshd blocks a client after a few failures
+    if trusts and b"IDENTIFICATION HAS CHANGED" in reached.stderr and _renew_host_keys(host.name, trusts):
+        reached = _try_login(host)
     if caller.user and not host.login.user and _is_denied(reached):
         as_caller = _try_login(caller)
         if as_caller.returncode != _UNREACHED or (terminal and _authorize_by_password(progress, caller)):
@@ -126,6 +130,18 @@ def reach(progress: ProgressCallback, host: Host, *, terminal: bool) -> Host:
             raise caller.explain_unreachable(as_caller.stderr)
     _repair_login(progress, host, reached, terminal=terminal)
     return host
+
+
+def _renew_host_keys(name: str, trusts: Callable[[str, str], bool]) -> bool:
+    """Replace a host's keys in root's known hosts with those that it presents, if the user trusts these."""
+    here, quoted = this_host(), shlex.quote(name)
+    keys = here.run(f"ssh-keyscan -- {quoted} | grep -v '^#'").stdout
+    listed = here.run("ssh-keygen -lf -", keys).stdout.decode(errors="replace").splitlines()
+    fingerprints = ", ".join(f"{words[1]} {words[-1]}" for words in map(str.split, listed))
+    if not (fingerprints and trusts(name, fingerprints)):
+        return False
+    here.run(f"ssh-keygen -R {quoted}; {_PREPARE}{_APPEND}", f"{_MARK}\n".encode() + keys)
+    return True
 
 
 def _authorize_by_password(progress: ProgressCallback, host: Host) -> bool:

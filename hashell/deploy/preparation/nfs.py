@@ -2,24 +2,18 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterator
+from functools import partial
 from ipaddress import ip_network
 from pathlib import Path
 
-from hashell.deploy.preparation.site import (
-    TOOLS,
-    Facts,
-    Node,
-    Preparation,
-    check_service_port,
-    check_unused_disk,
-    check_virtual_ip,
-    list_addresses_beside,
-    problem,
-    read_disk,
-)
-from hashell.deploy.preparation.tasks import Command, File, Stage, Task
+from hashell.client.diagnostics import failed
+from hashell.client.host import Host, last_line
+from hashell.deploy.preparation.base import TOOLS, Preparation
+from hashell.deploy.preparation.site import Facts, Node, check_unused_disk, list_addresses_beside, problem, read_disk
+from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, File, Stage, Task, copy_files
 from hashell.model.diagnostics import Diagnostic
 
 _READ_HOST = """
@@ -110,11 +104,15 @@ drbdadm secondary {resource}
 
 
 class NfsDrbd(Preparation):
-    """Replicates an unused disk, creates a file system on it, and configures the NFS server for failovers."""
+    """Replicates an unused disk, creates a file system on it, and configures the NFS server for failovers.
+
+    A reinstalled node gets only an empty replica. The cluster starts it, and DRBD then fills it from the other node.
+    """
 
     page = "docs/recipes/nfs.md"
     service_agents = ("nfsserver", "nfs-server", "nfs-kernel-server")
     needs_fencing = has_replicas = True
+    exempt = ("nfs_server_scope",)
 
     def inspect(self) -> None:
         self.facts = self.site.map_nodes(lambda node: Facts.read(node.host, self._fill(_READ_HOST)))
@@ -132,7 +130,20 @@ class NfsDrbd(Preparation):
             return list_addresses_beside(self.site, str(ip_network(network, strict=False).network_address))
         return {node.name: node.address for node in self.site.nodes}
 
-    def list_packages(self) -> list[str]:
+    def lacks_service(self, node: Node) -> bool:
+        return node.host.read_optional(Path(self._path)) is None
+
+    def derive_values(self) -> dict[str, str]:
+        # The rpc.nfsd of Debian 12 ignores the scope in nfs.conf.
+        scope = "-".join(re.findall("[A-Za-z0-9]+", self.values["id"][:60])) or "nfs"  # it becomes a host name
+        return {"scope": scope} if any(node.is_debian_12 for node in self.site.nodes) else {}
+
+    def describe_copy(self) -> str:
+        script = self._fill("drbdsetup status {resource} | sed -n 's/.*replication:Sync.* done:/done /p'")
+        done = next(filter(None, (Facts.read(node.host, script).get("done") for node in self.site.nodes)), "")
+        return f"DRBD has copied {done}%" if done else ""
+
+    def list_packages(self, node: Node) -> list[str]:
         return ["drbd-utils", "e2fsprogs", "nfs-kernel-server", "procps", "resource-agents", TOOLS]
 
     def check(self) -> Iterator[Diagnostic]:
@@ -141,10 +152,14 @@ class NfsDrbd(Preparation):
             message = f"nfs-drbd needs two nodes, but the cluster has {len(site.nodes)}"
             yield problem(message, "a third host can be a voter: cluster init --voter", reason="unsupported-feature")
             return
-        yield from check_virtual_ip(site, self.values["ip"])
-        yield from check_service_port(site, list_addresses_beside(site, self.values["ip"]), 2049, "")
-        yield from check_service_port(site, self._list_addresses(), int(self.values["port"]), "")
-        for problems in site.map_nodes(lambda node: [*self._check_host(node), *self._check_disk(node)]).values():
+        if found := list(self.check_source()):
+            yield from found
+            return
+        yield from self.check_address()
+        yield from self.check_service_port(list_addresses_beside(site, self.values["ip"]), 2049, "")
+        yield from self.check_service_port(self._list_addresses(), int(self.values["port"]), "")
+        checked = self.targets.map_nodes(lambda node: [*self._check_host(node), *self._check_disk(node)])
+        for problems in checked.values():
             yield from problems
 
     def _check_host(self, node: Node) -> Iterator[Diagnostic]:
@@ -172,13 +187,31 @@ class NfsDrbd(Preparation):
             yield problem(message, "choose another name with resource=, or remove the file", reason="file-exists")
         elif "drbd" not in disk.list_values("signature"):
             yield from check_unused_disk(node.name, path, disk, self._erased)
-        elif written is None:
+        elif self.source and (users := disk.list_values("user")):
+            yield problem(f"{node.name}: {path} is in use: {', '.join(users)}", "release it", reason="disk-in-use")
+        elif written is None and not self.source:  # otherwise, a task compares it with the source's
             # erase= does not count, because it stays in the script after the replica has received data.
             message = f"{node.name}: {path} holds a replica of another DRBD resource"
             yield problem(message, f"name another disk, or destroy it: wipefs --all {path}", reason="disk-in-use")
+        if self.source and disk.get("size"):
+            yield from self._compare_with_source(node, int(disk.get("size")), self.source)
+
+    def _compare_with_source(self, node: Node, size: int, source: Node) -> Iterator[Diagnostic]:
+        """Yield a problem if a reinstalled node could not connect to the remaining replica."""
+        path, address, text = self.values["disk"], self._list_addresses()[node.name], self.build_resource_file(node)
+        if size < (needed := int(read_disk(source.host, path).get("size") or 0)):
+            message = f"{node.name}: {path} has {size} bytes, but that of {source.name} has {needed}"
+            yield problem(message, "enlarge it", reason="invalid-value")
+        for word in (node.facts.get("uname"), address, path):
+            if not re.search(rf'[\s\["]{re.escape(word)}[\s\]":;{{]', text):
+                message = f"{node.name} would use {word}, which {self._path} on {source.name} does not name"
+                hint = f"give {node.name} its former name, address and disk, or edit that file"
+                yield problem(message, hint, reason="conflicting-arguments")
 
     def build_resource_file(self, node: Node) -> str:
-        """Return the resource's configuration in the syntax of a node's DRBD module."""
+        """Return the source's configuration of the resource, or else a new one for a node's DRBD module."""
+        if self.source:
+            return self.source.host.read(Path(self._path)).decode()
         is_modern = not self.facts[node.name].get("module").startswith("8.")
         addresses, lines = self._list_addresses(), []
         for number, each in enumerate(self.site.nodes):
@@ -215,18 +248,37 @@ class NfsDrbd(Preparation):
         ]
         replica = [
             Command(f"create DRBD's metadata on {disk}", create, has_metadata),
-            Command(
-                f"start {resource}", self._fill("systemctl disable drbd\nmodprobe drbd\ndrbdadm adjust {resource}")
-            ),
+            Command("leave the start of DRBD to the cluster", "systemctl disable drbd\nmodprobe drbd"),
         ]
+        prepared = {node.name: [*server, self._build_file_task(node), *replica] for node in self.targets.nodes}
+        if source := self.source:
+            test = Call(f"check that any replica descends from that of {source.name}", partial(self._test_kin, source))
+            return [prepared, self.targets.on_all(test)]
         first = [
             Command("wait until both replicas are up to date", self._fill(_SYNCHRONIZE)),
             Command("create the file system, unless there is one", self._fill(_FORMAT)),
         ]
-        return [
-            {
-                node.name: [*server, File(self._path, self.build_resource_file(node)), *replica]
-                for node in self.site.nodes
-            },
-            {self.site.nodes[0].name: first},
-        ]
+        start = Command(f"start {resource}", self._fill("drbdadm adjust {resource}"))
+        return [prepared, self.site.on_all(start), {self.site.nodes[0].name: first}]
+
+    def _test_kin(self, source: Node, host: Host) -> None:
+        """Raise HashellError if a replica has data that DRBD would not connect, but might get promoted."""
+        own, others = (self._read_generations(each) for each in (host, source.host))
+        if own and own.isdisjoint(others):
+            path = self.values["disk"]
+            message = f"{host.name}: {path} holds a replica whose data is unrelated to that of {source.name}"
+            raise failed(message, f"use another disk, or destroy it: wipefs --all {path}", reason="disk-in-use")
+
+    def _read_generations(self, host: Host) -> set[int]:
+        """Return a replica's generation identifiers, without the bit for the role. New metadata has none."""
+        result = host.run(self._fill(f"{SEARCH_PATH}; drbdadm get-gi {{resource}}"))
+        if result.returncode:
+            message = f"{host.name}: cannot read DRBD's metadata: {last_line(result.stderr)}"
+            raise failed(message, "correct that, then repeat the command", reason="program-failed")
+        return {int(word, 16) >> 1 for word in re.findall(rb"\b[0-9A-F]{16}\b", result.stdout)} - {0, 2}
+
+    def _build_file_task(self, node: Node) -> Task:
+        if self.source:  # it may have a shared secret by now
+            copy = partial(copy_files, self.source.host, [self._path], packing="--dereference")
+            return Call(f"copy {self._path} from {self.source.name}", copy)
+        return File(self._path, self.build_resource_file(node))

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import shlex
+import shutil
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.host import Host, last_line, map_hosts
+from hashell.client.ssh import extract_output, mark_output
+from hashell.deploy.host_setup.packages import describe_apt_failure, report_kept_files
 from hashell.deploy.progress_events import ProgressCallback, mark_changed, note
 from hashell.lightclass import dataclass, field, replace
+from hashell.model.diagnostics import Diagnostic
 
 #: A base backup or a resynchronization takes as long as the data needs. SSH notices a lost host by itself.
 _SECONDS = 7 * 86400.0
@@ -19,6 +24,9 @@ _SECONDS = 7 * 86400.0
 _LOCK = "/run/hashell-prepare.lock"
 # A drill may cut the power next.
 _FLUSH = "sync"
+_MAKE_PARENTS = """
+while read -r mode owner path; do test -d "$path" || { mkdir -m "$mode" "$path" && chown "$owner" "$path"; }; done
+"""
 SEARCH_PATH = "PATH=$PATH:/usr/sbin:/sbin"
 
 
@@ -31,6 +39,7 @@ class Command:
     done: str = ""  #: succeeds if there is nothing to do
     password: str = field(default="", repr=False)  #: reaches the script as $password, through standard input
     shown: str = ""  #: the script without its protection against interruptions
+    uses_apt: bool = False
 
     def list_lines(self) -> list[str]:
         return (self.shown or self.script).strip().splitlines()
@@ -38,17 +47,19 @@ class Command:
     def is_done(self, host: Host) -> bool:
         return bool(self.done) and _run_locked(host, self.done)[0]
 
-    def run(self, host: Host) -> None:
+    def run(self, host: Host) -> Sequence[Diagnostic]:
         read = "IFS= read -r password\n" if self.password else ""
         succeeded, output = _run_locked(host, read + self.script, f"{self.password}\n".encode())
         if not succeeded:
             # An indented line continues a message, as in libpq's errors.
             unindented = b"\n".join(line for line in output.splitlines() if not line[:1].isspace())
+            cause = describe_apt_failure(output) if self.uses_apt else last_line(unindented or output)
             raise failed(
-                f"{host.name}: cannot {self.title}: {last_line(unindented or output)}",
+                f"{host.name}: cannot {self.title}: {cause}",
                 "correct that, then repeat the command, which continues here",
                 reason="program-failed",
             )
+        return report_kept_files(host.name, output) if self.uses_apt else ()
 
 
 @dataclass(frozen=True)
@@ -77,7 +88,7 @@ class Call:
     """A task that hashell performs itself."""
 
     title: str
-    run: Callable[[Host], object]
+    run: Callable[[Host], None]
     is_done: Callable[[Host], bool] = field(default=lambda host: False)
 
     def list_lines(self) -> list[str]:
@@ -96,6 +107,31 @@ def _run_locked(host: Host, script: str, data: bytes = b"") -> tuple[bool, bytes
     return result.returncode == 0, result.stdout
 
 
+def copy_files(source: Host, paths: Sequence[str], target: Host, *, packing: str = "", unpacking: str = "") -> None:
+    """Copy files and directories of any size to the same paths on another host. Raises HashellError.
+
+    `packing` and `unpacking` are options for tar.
+    """
+    # tar would create missing parents for everyone to read, but they may be what protects a key.
+    parents = shlex.join(str(parent) for path in paths for parent in reversed(Path(path).parents[:-1]))
+    modes = source.run(f"stat -Lc '%a %U:%G %n' -- {parents}").stdout
+    target.run(_MAKE_PARENTS, modes)
+    names = shlex.join(path.lstrip("/") for path in paths)
+    # tar exits with 1 if a file has changed meanwhile.
+    pack = mark_output(f"tar {packing} -cC / -- {names} || test $? = 1")
+    unpack = f'said=$(flock {_LOCK} tar {unpacking} -xC / 2>&1) || {{ echo "$said" | head -n 1; exit 1; }}'
+    with source.open(pack, is_detached=False) as sender, target.open(unpack, is_detached=False) as receiver:
+        assert sender.stdout is not None and receiver.stdin is not None
+        any(extract_output(line) is not None for line in sender.stdout)
+        with suppress(BrokenPipeError):  # the receiver reports the cause
+            shutil.copyfileobj(sender.stdout, receiver.stdin)
+        said = receiver.communicate()[0]
+    if sender.returncode or receiver.returncode:
+        cause = last_line(said, "the connection was lost") if receiver.returncode else "tar cannot read all files"
+        message = f"cannot copy {' '.join(paths)} from {source.name} to {target.name}: {cause}"
+        raise failed(message, "correct that, then repeat the command", reason="cannot-write")
+
+
 def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Sequence[Stage]) -> None:
     """Run the tasks that are not done yet, and report each. Raises HashellError."""
     names = {host.name: name for name, host in hosts.items()}
@@ -107,7 +143,8 @@ def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Se
                 if not task.is_done(host) and not interrupted.is_set():
                     note(progress, f"{names[host.name]}: {task.title}")
                     mark_changed(progress)
-                    task.run(host)
+                    for warning in task.run(host) or ():
+                        progress(warning)
 
         map_hosts(hosts.values(), run_tasks)
 

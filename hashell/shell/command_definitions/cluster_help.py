@@ -9,12 +9,13 @@ Writes corosync.conf and the authentication key on this host and, over SSH, on e
 enables them at boot, and sets initial cluster options. Creates the hacluster user, the haclient group and the
 systemd unit if they are missing. Never replaces a running cluster, and backs up the files of a previous one.
 Before any change, it checks all hosts and reports every missing prerequisite. The command is safe to repeat:
-it continues an interrupted run, and leaves a complete cluster unchanged.
+it continues an interrupted run, adds a HOST that is new, and replaces a node whose host was reinstalled. It never
+removes a node.
 
     -y                  do not ask for confirmation
     -n NAME             the name of the cluster (default: hacluster)
     -i ADDRESS          this host's address or interface for cluster traffic; once per link
-    -N HOST             an additional node; USER@HOST logs in as a user with sudo (see help ssh-user)
+    -N HOST             a node; this host is always one; USER@HOST logs in as a user with sudo (see help ssh-user)
     --voter HOST        a host that runs no resources, but keeps quorum when one of two nodes fails
     --install           install hashell on Debian hosts, from this host's apt repository or installed packages
     -I                  use IPv6 addresses

@@ -33,8 +33,8 @@ def test_only_the_blocked_direction_is_reported_unless_its_port_is_in_use(protoc
     with socket.socket(type=KINDS[protocol]) as service:
         service.bind((NODES["node3"], 0))
         port = service.getsockname()[1]
-        assert not check_port(make_hosts(), NODES, protocol, port)
-    (problem,) = check_port(make_hosts(), NODES, protocol, port)
+        assert not check_port(make_hosts(), NODES, protocol, port, NODES)
+    (problem,) = check_port(make_hosts(), NODES, protocol, port, NODES)
     assert problem.text().startswith("node3 ") and problem.text().endswith(f"{port} from node2")
 
 
@@ -50,6 +50,6 @@ def test_traffic_of_a_running_node_does_not_keep_a_listener_alive() -> None:
 
         pool.submit(ping)
         try:
-            assert not pool.submit(check_port, make_hosts(), NODES, "udp", port).result(timeout=60)
+            assert not pool.submit(check_port, make_hosts(), NODES, "udp", port, NODES).result(timeout=60)
         finally:
             finished.set()

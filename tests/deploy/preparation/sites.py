@@ -11,6 +11,8 @@ from hashell.deploy.preparation.site import Facts, Node, Site
 class StubHost:
     """Answers a script with the output for the first key that the script contains."""
 
+    local = False
+
     def __init__(self, name, answers=None, files=None):
         self.name, self.answers, self.files = name, answers or {}, files or {}
 
@@ -22,10 +24,10 @@ class StubHost:
         return self.files.get(str(path))
 
 
-def build_site(*hosts, distribution="debian", has_third_vote=False, is_complete=True):
+def build_site(*hosts, distribution="debian", version="13", has_third_vote=False, is_complete=True):
     nodes = []
     for number, host in enumerate(hosts, 1):
-        facts = f"distribution {distribution}\nsystemd yes\nuname {host.name}.example.com\n"
+        facts = f"distribution {distribution}\nversion {version}\nsystemd yes\nuname {host.name}.example.com\n"
         facts += f"address 192.0.2.{number}/24\naddress 198.51.100.{number}/24\n"
         nodes.append(Node(host.name, host, f"192.0.2.{number}", Facts(facts)))
     return Site(nodes, has_third_vote, has_fencing=True, is_complete=is_complete)

@@ -9,8 +9,8 @@ from contextlib import closing
 import pytest
 
 from hashell.client.host import this_host
-from hashell.deploy.preparation.fencing import Ipmi, Redfish
-from hashell.deploy.sbd.setup import describe_name_mismatch
+from hashell.deploy.preparation.fencing import Ipmi
+from hashell.deploy.preparation.redfish import Redfish
 from hashell.model.diagnostics import HashellError, Severity
 from tests.deploy.preparation.sites import StubHost, build_site, inspect, list_reasons
 from tests.lab.harness.redfish import PASSWORD, Controller, Power, make_authority
@@ -101,6 +101,15 @@ def test_real_agent_verifies_the_certificate(tmp_path, monkeypatch, controller, 
         assert "ca_file=" in refusal.value.diagnostics[0].hint
 
 
+def test_wrong_ca_does_not_replace_the_one_that_the_nodes_trust(tmp_path, controller, port):
+    files = {"/usr/local/share/ca-certificates/hashell-power.crt": make_authority(controller.folder).read_bytes()}
+    site = build_site(StubHost("node1", files=files), StubHost("node2", files=files))
+    other = str(make_authority(tmp_path / "other"))
+    assert list_reasons(inspect_pair(tmp_path, PASSWORD.encode(), site=site, port=port, ca_file=other)) == [
+        "fencing-failed"
+    ]
+
+
 def test_wrong_password_is_one_problem_that_does_not_show_it(tmp_path, port):
     (problem,) = inspect_pair(tmp_path, b"hunter2\n", port=port).check()
     assert problem.reason == "fencing-failed"
@@ -153,9 +162,23 @@ def test_other_distribution_is_told_what_to_install(tmp_path):
     assert "fence-agents-redfish" in problems[0].remedy()
 
 
-@pytest.mark.parametrize(
-    ("uname", "node", "is_usable"),
-    [("a", "a", True), ("a.example.com", "a.example.com", True), ("a.example.com", "a", False)],
-)
-def test_sbd_needs_the_node_name_as_host_name(uname, node, is_usable):
-    assert (describe_name_mismatch(uname, [node]) is None) == is_usable
+@pytest.mark.parametrize(("version", "package"), [("12", "fence-agents"), ("13", "fence-agents-redfish")])
+def test_package_depends_on_the_release(tmp_path, version, package):
+    site = build_site(StubHost("node1"), StubHost("node2"), version=version)
+    assert package in inspect_pair(tmp_path, b"x", site=site).list_packages(site.nodes[0])
+
+
+def test_port_can_be_part_of_the_address(tmp_path, port):
+    controllers = f"node1=127.0.0.1:{port} node2=localhost:{port}"
+    assert list(inspect_pair(tmp_path, PASSWORD.encode(), controllers=controllers).check()) == []
+
+
+def test_controller_at_an_ipv6_address_is_tested(tmp_path):
+    preparation = inspect_pair(tmp_path, b"x", controllers="node1=2001:db8::1 node2=[2001:db8::2]", port="8443")
+    assert [preparation._locate(name) for name in ("node1", "node2")] == [("2001:db8::1", 8443), ("2001:db8::2", 8443)]
+
+
+def test_password_is_tested_with_the_bytes_that_the_agent_sends(tmp_path, monkeypatch, controller, port):
+    """This controller expects UTF-8."""
+    monkeypatch.setattr(controller, "password", "Grüße1")
+    assert list_reasons(inspect_pair(tmp_path, "Grüße1".encode(), port=port)) == ["fencing-failed"]

@@ -78,8 +78,8 @@ def test_unreachable_host_causes_no_further_problem():
 
 def test_packages_are_those_that_the_primary_has_installed():
     extensions = "installed postgresql-17-postgis-3\nnot-installed postgresql-17-pllua\n"
-    assert inspect_nodes(NONE, NONE, NONE).list_packages()[0] == "postgresql-17"
-    packages = inspect_nodes(FIRST + extensions, NONE, NONE).list_packages()
+    assert inspect_nodes(NONE, NONE, NONE).list_packages(None)[0] == "postgresql-17"
+    packages = inspect_nodes(FIRST + extensions, NONE, NONE).list_packages(None)
     assert [name for name in packages if "postgresql" in name] == ["postgresql-17", "postgresql-17-postgis-3"]
 
 

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.authoring.wizards import load_wizard
 from hashell.deploy.preparation.postgresql.ha import PostgresqlHa
 from hashell.model.query import CibQuery
-from hashell.shell.commands.cluster.preparation import Job
+from hashell.shell.commands.cluster.wizard_job import Job
 from tests.deploy.preparation.sites import StubHost, build_site
 
 CONFDIR, DATADIR = "/etc/postgresql/17/main", "/var/lib/postgresql/17/main"

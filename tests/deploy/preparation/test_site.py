@@ -7,8 +7,9 @@ from lxml import etree
 
 from hashell.authoring.wizards import load_wizard
 from hashell.deploy.preparation.postgresql import instances
+from hashell.deploy.preparation.site import check_virtual_ip
 from hashell.model.query import CibQuery
-from hashell.shell.commands.cluster.preparation import Job
+from hashell.shell.commands.cluster.wizard_job import Job
 from tests.deploy.preparation.sites import StubHost, build_site
 
 NFS = {"disk": "/dev/vdb", "clients": "192.0.2.0/24"}
@@ -51,3 +52,18 @@ def test_service_that_the_cluster_runs_is_not_prepared_under_another_id(wizard, 
 )
 def test_other_service_or_container_is_no_obstacle(resources):
     assert list_refusals("nginx", {}, resources) == []
+
+
+@pytest.mark.parametrize(
+    ("address", "reasons"),
+    [("192.0.2.0", ["invalid-address"]), ("192.0.2.255", ["invalid-address"]), ("192.0.2.254", [])],
+)
+def test_virtual_ip_must_be_the_address_of_a_host(address, reasons):
+    assert [each.reason for each in check_virtual_ip(build_site(StubHost("node1")), address)] == reasons
+
+
+@pytest.mark.parametrize(("version", "is_refused"), [("11", True), ("12", False), ("13", False), ("", True)])
+def test_untested_release_is_refused(version, is_refused):
+    site = build_site(StubHost("node1"), version=version)
+    job = Job(load_wizard("nginx").with_preparation(), {"ip": "192.0.2.100"}, site, None)
+    assert [each.reason for each in job.problems] == ["unsupported-feature"] * is_refused

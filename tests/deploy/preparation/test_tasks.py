@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import random
+import shlex
 import signal
 import threading
+from functools import partial
 
 import pytest
 
+from hashell.client.diagnostics import Warned
 from hashell.client.host import this_host
 from hashell.deploy.preparation import tasks
-from hashell.deploy.preparation.tasks import Call, Command, File, describe_stages, run_stages
+from hashell.deploy.preparation.tasks import Call, Command, File, copy_files, describe_stages, run_stages
 from hashell.model.diagnostics import HashellError
 
 
@@ -75,3 +79,22 @@ def test_description_shows_a_shared_task_once():
     shared = Command("install", "apt-get install x")
     lines = list(describe_stages([{"a": [shared, File("/f", "one\n")], "b": [shared, File("/f", "two\n")]}]))
     assert [line for line in lines if not line.startswith(" ")] == ["a, b: install", "a: write /f", "b: write /f"]
+
+
+def test_kept_configuration_file_is_reported(monkeypatch):
+    monkeypatch.setattr(tasks, "report_kept_files", lambda name, output: [Warned(message=output.decode())])
+    assert Warned(message="kept") in run(Command("install", "printf kept", uses_apt=True))
+
+
+@pytest.mark.parametrize(("name", "place"), [("a b", "copy"), ("missing", "copy"), ("a b", "a b/big/below")])
+def test_copy_is_complete_or_fails(tmp_path, name, place):
+    content = random.Random(1).randbytes(3 << 20)
+    (tmp_path / "a b").mkdir()
+    (tmp_path / "a b/big").write_bytes(content)
+    rename = shlex.quote(f"--transform=s|{str(tmp_path)[1:]}/a b|{str(tmp_path)[1:]}/{place}|")
+    copy = partial(copy_files, this_host(), [f"{tmp_path}/{name}"], this_host(), unpacking=rename)
+    if (name, place) == ("a b", "copy"):
+        copy()
+        assert (tmp_path / "copy/big").read_bytes() == content
+    else:
+        pytest.raises(HashellError, copy)

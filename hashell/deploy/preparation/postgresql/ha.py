@@ -7,18 +7,20 @@ import re
 import shlex
 import ssl
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
-from hashell.client.diagnostics import Note, failed
+from hashell.client.diagnostics import Note, Warned, failed
 from hashell.client.host import Host, last_line
 from hashell.deploy.preparation.postgresql.adoption import ADOPTED, Adoption
 from hashell.deploy.preparation.postgresql.instances import DEFAULT_PORT, GUARD_FILE, Postgresql
-from hashell.deploy.preparation.site import Facts, check_virtual_ip, problem
-from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, File, Stage, Task
+from hashell.deploy.preparation.site import Facts, Node, problem
+from hashell.deploy.preparation.tasks import SEARCH_PATH, Call, Command, File, Stage, Task, copy_files
 from hashell.grammar.render.formatter import format_text
 from hashell.grammar.render.quoting import name_value
 from hashell.model.data_records import find_holders
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.election import read_record
 from hashell.model.workloads import profile_of
 from hashell.model.workloads.holds import find_last_primary
 from hashell.model.workloads.postgresql import DEFAULT_SOCKETS, OWN, PAF
@@ -48,11 +50,12 @@ class PostgresqlHa(Postgresql):
     """Adopts a database, creates one, or takes over all instances of PAF. No database is deleted."""
 
     page = "docs/recipes/postgresql-ha.md"
-    can_empty_mount_point = True
+    can_empty_mount_point = can_keep_replica = True
+    exempt = ("pghost",)
     paf = ""  #: the primitive of PAF that this wizard replaces
 
     def inspect(self) -> None:
-        self.server, self._clone, self._has_address = f"{self.values['id']}-server", "", False
+        self._clone, self._has_address = "", False
         if query := self.query:
             for each in query.primitives():
                 profile = profile_of(query.agent(each))
@@ -67,6 +70,9 @@ class PostgresqlHa(Postgresql):
         self._keeps_certificate = "ssl_cert_file" in self._settings and not self.values["certificate"]
         if not self._keeps_certificate:
             self._settings |= _TLS
+        if self.parameters and not self.paf:
+            pairs = self.parameters.items()
+            self._settings = {name.removeprefix(CONF): value for name, value in pairs if name.startswith(CONF)}
 
     def _choose_primary(self) -> str:
         """With PAF, return the node whose settings are adopted. After a stop, only the CIB shows the last primary."""
@@ -75,10 +81,12 @@ class PostgresqlHa(Postgresql):
             last = find_last_primary(cib, self.paf) or " ".join(find_holders(cib, self.paf))
             ranks = {name: (not each.get("system"), name != last, each.get("standby")) for name, each in facts.items()}
             return min(ranks, key=ranks.__getitem__)
+        if self.query and (record := read_record(self.query.root, self.server)) and record.primary in self.instances:
+            return record.primary
         return super()._choose_primary()
 
-    def list_packages(self) -> list[str]:
-        return [*super().list_packages(), "openssl", "resource-agents"]
+    def list_packages(self, node: Node) -> list[str]:
+        return [*super().list_packages(node), "openssl", "resource-agents"]
 
     def derive_values(self) -> dict[str, str]:
         sockets = self._adoption.sockets
@@ -92,7 +100,8 @@ class PostgresqlHa(Postgresql):
             words += [name_value(f"{prefix}{number}0", rule) for number, rule in enumerate(dict.fromkeys(lines), 1)]
         server, *others = re.sub(r"\\\n\s*", "", text).strip().splitlines()
         head, _, operations = server.partition(" op ")
-        if self._has_address:
+        ids = {each.get("id") for each in self.query.primitives()} if self.query else set()
+        if self._has_address and (self.paf or f"{self.values['id']}-ip" not in ids):
             others = [line for line in others if not re.search(rf"\s{re.escape(self.values['id'])}-ip[\s:]", line)]
         if self.query and self.query.root.xpath("//primitive[@type='remote'] | //nvpair[@name='remote-node']"):
             clone = self.values["id"]
@@ -111,12 +120,12 @@ class PostgresqlHa(Postgresql):
         return [self._clone, self.paf] if self.paf else []
 
     def _check_addresses(self) -> Iterator[Diagnostic]:
-        if not self._has_address:
+        if self.is_repeated or not self._has_address:
             yield from super()._check_addresses()
         if self.values["read_ip"] == self.values["ip"]:
             yield problem("read_ip= and ip= are the same", "choose two addresses", reason="conflicting-arguments")
         elif self.values["read_ip"]:
-            yield from check_virtual_ip(self.site, self.values["read_ip"], "read_ip")
+            yield from self.check_address("read_ip")
 
     def _check_nodes(self, names: list[str]) -> Iterator[Diagnostic]:
         if not (2 <= len(names) <= 5 and self.site.has_third_vote):
@@ -141,13 +150,12 @@ class PostgresqlHa(Postgresql):
             message = f"{self.primary}: PostgreSQL {self.version} is not supported"
             yield problem(message, f"use {VERSIONS[0]} to {VERSIONS[-1]}", reason="unsupported-feature")
         yield from self._adoption.findings
-        for setting, path in self._settings.items():
-            if setting.endswith("_file") and path.startswith("/") and not path.startswith(f"{self.datadir}/"):
-                test = f"test -e {shlex.quote(path)}"
-                if lacking := [name for name, host in self.site.hosts.items() if host.run(test).returncode]:
-                    message = f"{setting} is {path}, which is missing on {', '.join(lacking)}"
-                    hint = "copy it there, or name a certificate with certificate= and key="
-                    yield problem(message, hint, reason="no-such-file")
+        for setting, path in self._list_outside_files().items():
+            test = f"test -e {shlex.quote(path)}"
+            if lacking := [name for name, host in self.site.hosts.items() if host.run(test).returncode]:
+                message = f"{setting} is {path}, which is missing on {', '.join(lacking)}"
+                hint = "copy it there, or name a certificate with certificate= and key="
+                yield problem(message, hint, reason="no-such-file")
         if self.values["certificate"] or self.values["key"]:
             try:
                 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -155,6 +163,19 @@ class PostgresqlHa(Postgresql):
             except OSError as error:
                 hint = "name a PEM certificate and its key, which must have no passphrase"
                 yield problem(f"cannot use certificate= and key=: {error.strerror}", hint, reason="cannot-read")
+
+    def _list_outside_files(self) -> dict[str, str]:
+        """Return the settings that name a file which a copy of the data directory lacks."""
+        files = {name: path for name, path in self._settings.items() if name.endswith("_file") and path[:1] == "/"}
+        return {name: path for name, path in files.items() if not path.startswith(f"{self.datadir}/")}
+
+    def _check_new_standby(self, name: str) -> Iterator[Diagnostic]:
+        yield from super()._check_new_standby(name)
+        for setting in ("archive_command", "restore_command"):
+            program = self._settings.get(setting, "").partition(" ")[0]
+            if program and self.site.hosts[name].run(f"command -v {shlex.quote(program)}").returncode:
+                message = f"{name} lacks {program}, so its {setting} will fail"
+                yield Warned(message=message, hint="set it up there; see docs/recipes/postgresql-backups.md")
 
     def _list_own_files(self) -> tuple[str, str]:
         return os.path.expanduser(self.values["certificate"]), os.path.expanduser(self.values["key"])
@@ -167,6 +188,9 @@ class PostgresqlHa(Postgresql):
 
     def list_stages(self) -> list[Stage]:
         site, data = self.site, shlex.quote(self.datadir)
+        disabling = self._build_disabling(), File(f"{self._confdir}/start.conf", "disabled\n")
+        if self.is_repeated:
+            return [{name: [*self._list_standby_tasks(name), *disabling] for name in self.targets.hosts}]
         others = [name for name in site.hosts if name != self.primary]
         overrides = shlex.join(["runuser", "-u", "postgres", "--", "sh", "-c", _MOVE_OVERRIDES.format(data=data)])
         adopt = Command("adopt what ALTER SYSTEM has set", overrides, f"! grep -qs '^[^#]' {data}/postgresql.auto.conf")
@@ -178,15 +202,34 @@ class PostgresqlHa(Postgresql):
             stages: list[Stage] = [{self.primary: [*first, adopt]}, {name: [*tls, adopt] for name in others}]
             stages.append(site.on_all(guard))
         else:
-            title = f"keep any other database as {self.datadir}.old-TIME"
-            standby: list[Task] = [
-                self._build_stop(),
-                Command(title, _SET_ASIDE.format(data=data), f'test -z "$(ls -A {data})"'),
-                Call(f"copy {self._confdir} from {self.primary}, for psql", self._copy_configuration),
-            ]
+            standby = [*self._list_emptying(), self._build_configuration_copy()]  # Debian's psql reads those files
             stages = [{self.primary: [self._build_creation(), *first]}, dict.fromkeys(others, standby)]
             stages.append({self.primary: [self._build_stop(), adopt]})  # last, so that its clients are served longest
-        return [*stages, site.on_all(self._build_disabling(), File(f"{self._confdir}/start.conf", "disabled\n"))]
+        return [*stages, site.on_all(*disabling)]
+
+    def _list_emptying(self, kept: str = "") -> list[Task]:
+        """Return the tasks that empty a standby's data directory, unless it has the database system `kept` by then."""
+        data = shlex.quote(self.datadir)
+        is_done = f'test -z "$(ls -A {data})"'
+        is_done += f" || od -An -tx8 -N8 {data}/global/pg_control | grep -qw {kept}" if kept else ""
+        title = f"keep any other database as {self.datadir}.old-TIME"
+        return [self._build_stop(), Command(title, _SET_ASIDE.format(data=data), is_done)]
+
+    def _list_standby_tasks(self, name: str) -> list[Task]:
+        """Return what a new node of the running cluster needs. The agent then copies or rewinds the database."""
+        data, source = shlex.quote(self.datadir), self.site.hosts[self.primary]
+        kept = self.system if self.replicas[name].get("system") != self.system else ""
+        tasks = self._list_emptying(kept) if self._is_foreign(name) else []
+        create = "install -d -o postgres -g postgres"
+        script = f"{create} /var/lib/postgresql/{self.version}\n{create} -m 700 {data}"
+        script += f"\nchown -R postgres: {data}/."  # a reinstallation can change the account's id
+        tasks.append(Command(f"create {self.datadir}", script))
+        if not source.run(f"test -d {self._confdir}").returncode:
+            tasks.append(self._build_configuration_copy())
+        for path in self._list_outside_files().values():
+            copy = partial(copy_files, source, [path], packing="--dereference", unpacking="--skip-old-files")
+            tasks.append(Call(f"copy {path} from {self.primary}, unless it exists", copy))
+        return tasks
 
     def _build_generation(self) -> Command:
         addresses = filter(None, (self.values["ip"], self.values["read_ip"]))
@@ -211,8 +254,8 @@ class PostgresqlHa(Postgresql):
         create = "sudo -u postgres createuser --pwprompt app && sudo -u postgres createdb --owner app app"
         yield Note(message=f"to create a role and its database, run on the primary, now {promoted}: {create}")
         port = "" if self.port == DEFAULT_PORT else f" port={self.port}"
-        certificate = Path(self.datadir, self._settings["ssl_cert_file"])
-        is_generated = self._settings["ssl_cert_file"] == _CERTIFICATE and not self.values["certificate"]
+        certificate = Path(self.datadir, _CERTIFICATE)
+        is_generated = self._settings.get("ssl_cert_file") == _CERTIFICATE and not self.values["certificate"]
         tls = f" sslmode=verify-full sslrootcert={_CERTIFICATE}" if is_generated else ""
         copy = f"copy {certificate} to the client, and " if is_generated else ""
         yield Note(message=f'to connect, {copy}run: psql "host={self.values["ip"]}{port} user=app{tls}"')

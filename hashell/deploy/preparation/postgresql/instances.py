@@ -4,22 +4,15 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
+from functools import partial
 
-from hashell.client.diagnostics import failed
-from hashell.client.host import Host, last_line
-from hashell.deploy.preparation.site import (
-    Facts,
-    Preparation,
-    check_service_port,
-    check_virtual_ip,
-    find_subnet,
-    list_addresses_beside,
-    problem,
-    simulate_install,
-)
-from hashell.deploy.preparation.tasks import Command
+from hashell.client.diagnostics import Warned
+from hashell.deploy.preparation.base import Preparation, simulate_install
+from hashell.deploy.preparation.site import Facts, Node, find_subnet, list_addresses_beside, problem
+from hashell.deploy.preparation.tasks import Call, Command, File, Task, copy_files
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.election import read_record
 
 GUARD_FILE = "/etc/systemd/system/hashelld.service.d/paf.conf"
 DEFAULT_PORT = "5432"
@@ -60,14 +53,25 @@ parent=$(dirname {data})
 until test -d "$parent"; do parent=$(dirname "$parent"); done
 df -Pk "$parent" | awk 'NR == 2 {{ print "free", $4 }}'
 """
+# The instance that the resource names, which Debian's tools need not know.
+_READ_REPLICA = """
+test -x {bindir}/pg_ctl && echo "server yes"
+echo "system $(od -An -tx8 -N8 {data}/global/pg_control)"
+locale -a | sed 's/^/locale /'
+cd {data} || exit
+find base -regex '.*/[0-9]+' | awk -F/ '$NF >= 16384 {{ print "data yes"; exit }}'
+test -e standby.signal && echo "standby yes"
+grep -qsx postgres "/proc/$(head -n 1 postmaster.pid)/comm" && echo "running yes"
+"""
+_NO_CREATION = "/etc/postgresql-common/createcluster.d/hashell.conf"
 
 
 class Postgresql(Preparation):
-    """Makes an existing database, or else a new one, the primary."""
+    """Makes an existing database, or else a new one, the primary. A repeated run adds standbys."""
 
     service_agents = ("pgsqlms", "pgsql", "postgresql")
     needs_fencing = has_replicas = True
-    can_empty_mount_point = False
+    can_empty_mount_point = can_keep_replica = False
     version, datadir, port, primary = "", "", DEFAULT_PORT, ""
 
     def inspect(self) -> None:
@@ -77,6 +81,48 @@ class Postgresql(Preparation):
         self.version = source.get("instance").partition("/")[0] or self._find_version()
         self.datadir = source.get("datadir") or f"/var/lib/postgresql/{self.version}/main"
         self.port = source.get("port") or DEFAULT_PORT
+        # After a major upgrade, only the resource says which instance is the cluster's.
+        primitives = self.query.primitives() if self.query else ()
+        server = next((each for each in primitives if each.get("id") == self.server), None)
+        self.parameters = dict(self.query.parameters(server)) if self.query and server is not None else {}
+        if self.server not in self.list_replaced() and (
+            version := re.fullmatch(r"/usr/lib/postgresql/(\d+)/bin", self.parameters.get("bindir", ""))
+        ):
+            self.version, self.port = version[1], self.parameters.get("pgport", DEFAULT_PORT)
+            self.datadir = self.parameters.get("datadir", self.datadir)
+
+    def repeat(self, active: Sequence[str], barred: Collection[str], unfinished: Collection[str]) -> None:
+        script = _READ_REPLICA.format(bindir=self._bindir, data=shlex.quote(self.datadir))
+        self.replicas = self.site.map_nodes(lambda node: Facts.read(node.host, script))
+        # A stopped resource has no active node, and a new host may have a database of its own.
+        record = read_record(self.query.root, self.server) if self.query else None
+        self.system = f"{int(record.system):016x}" if record and record.system.isdecimal() else ""
+        systems = {name: each.get("system") for name, each in self.replicas.items()}
+        holders = [name for name, system in systems.items() if system and self.system in ("", system)]
+        members = [name for name in holders if name not in (*self.site.newcomers, *unfinished)]
+        ranked = sorted(members, key=lambda name: ([*active, name].index(name), name != self.primary))
+        self.system = systems[ranked[0]] if ranked else self.system
+        super().repeat(active, barred, unfinished)
+        self.source = next(iter(self.site.select(ranked[:1]).nodes), None)
+        self.primary = self.source.name if self.source else self.primary
+        self.is_running = self.primary in active
+
+    def lacks_service(self, node: Node) -> bool:
+        replica = self.replicas[node.name]
+        return not replica.get("server") or self._is_foreign(node.name)
+
+    def _is_foreign(self, name: str) -> bool:
+        """Return whether a node has another database in the place of the cluster's, or a copy with its own writes."""
+        replica = self.replicas[name]
+        if replica.get("system") != self.system:
+            return bool(replica.get("system"))
+        nodes = self.query.root.iterfind("configuration/nodes/node") if self.query else ()
+        is_unused = replica.get("standby") or self.instances[name].get("copy")
+        return not is_unused and name not in {node.get("uname") for node in nodes}
+
+    @property
+    def server(self) -> str:
+        return f"{self.values['id']}-server"
 
     @property
     def _confdir(self) -> str:
@@ -108,12 +154,19 @@ class Postgresql(Preparation):
         found = re.search(r"^Inst postgresql-(\d+) ", output, re.MULTILINE)
         return found[1] if found else ""
 
-    def list_packages(self) -> list[str]:
+    def list_packages(self, node: Node) -> list[str]:
         names = [f"postgresql-{self.version}" if self.version else "postgresql"]
         if self.version:  # a promoted standby needs the primary's extensions
             installed = self.instances[self.primary].list_values("installed")
             names += [name for name in installed if name.startswith(f"postgresql-{self.version}-")]
         return names
+
+    def list_installation(self, node: Node) -> list[Task]:
+        if not self.is_repeated:
+            return super().list_installation(node)
+        # Debian would create and start a database of its own, or start a replica that has survived a reinstallation.
+        restore = Command(f"remove {_NO_CREATION}", f"rm {_NO_CREATION}")
+        return [File(_NO_CREATION, "create_main_cluster = false\n"), *super().list_installation(node), restore]
 
     def derive_values(self) -> dict[str, str]:
         return {
@@ -128,7 +181,12 @@ class Postgresql(Preparation):
         if site.is_complete:
             yield from self._check_nodes(list(site.hosts))
         yield from self._check_addresses()
-        yield from check_service_port(site, list_addresses_beside(site, address), int(self.port), "postgres")
+        yield from self.check_service_port(list_addresses_beside(site, address), int(self.port), "postgres")
+        if self.is_repeated:
+            yield from self.check_source()
+            for name in self.targets.hosts if self.source else ():
+                yield from self._check_new_standby(name)
+            return
         for name, instance in self.instances.items():
             if obstacle := self._find_obstacle(name, instance):
                 yield problem(f"{name}: {obstacle}", f"follow {self.page} instead", reason="unsupported-feature")
@@ -136,12 +194,36 @@ class Postgresql(Preparation):
         yield from self._check_standbys()
 
     def _check_addresses(self) -> Iterator[Diagnostic]:
-        return check_virtual_ip(self.site, self.values["ip"])
+        return self.check_address()
+
+    def _check_new_standby(self, name: str) -> Iterator[Diagnostic]:
+        """Yield what keeps a node from becoming a standby of the running cluster."""
+        instance, replica, model = self.instances[name], self.replicas[name], self.replicas[self.primary]
+        if others := [each for each in instance.list_values("instance") if each != f"{self.version}/main"]:
+            message = f"{name}: the wizard handles only the instance {self.version}/main, but found {', '.join(others)}"
+            yield problem(message, f"follow {self.page} instead", reason="unsupported-feature")
+        elif replica.get("running") and not self._is_foreign(name):
+            message = f"{name} runs a copy of the cluster's database by itself"
+            yield problem(message, "stop that server", reason="disk-in-use")
+        elif self._holds_other_data(name) and name not in self._erased:
+            message = f"{name} holds another database with data"
+            hint = f"to keep it as {self.datadir}.old-TIME and use the cluster's, add erase={name}"
+            yield problem(message, hint, reason="disk-in-use")
+        elif self._is_foreign(name) or not (replica.get("system") and self.can_keep_replica):
+            yield from self._check_target(name)
+        if lacking := sorted({*model.list_values("locale")} - {*replica.list_values("locale")}):
+            message = f"{name} lacks locales of {self.primary}, without which it may not start: {' '.join(lacking)}"
+            yield Warned(message=message, hint=f"on {name}: dpkg-reconfigure locales")
+
+    def _holds_other_data(self, name: str) -> bool:
+        instance = self.instances[name]  # Debian's instance may have another directory than the cluster's
+        is_elsewhere = instance.get("data") and instance.get("system") != self.system
+        return bool(is_elsewhere or (self._is_foreign(name) and self.replicas[name].get("data")))
 
     def _check_nodes(self, names: list[str]) -> Iterator[Diagnostic]:
-        if unknown := [name for name in self._erased if name not in names]:
+        if (unknown := [name for name in self._erased if name not in names]) and not self.is_repeated:
             yield problem(f"erase={unknown[0]} is not a node", f"nodes: {' '.join(names)}", reason="no-such-node")
-        elif self.primary in self._erased:
+        elif self.primary in self._erased and not self.is_repeated:
             yield problem("erase= names every node", "leave out the primary's node", reason="conflicting-arguments")
 
     def _check_primary(self, instance: Facts) -> Iterator[Diagnostic]:
@@ -181,7 +263,7 @@ class Postgresql(Preparation):
         if target.get("mounted") and not self.can_empty_mount_point:
             message = f"{name}: {self.datadir} is a mount point, which cannot be replaced with a copy"
             yield problem(message, f"follow {self.page} instead", reason="unsupported-feature")
-        elif target.get("occupied") and own != self.datadir:
+        elif target.get("occupied") and own != self.datadir and not (self.is_repeated and self._is_foreign(name)):
             message = f"{name}: {self.datadir} has other files, but the copy of the database needs that path"
             yield problem(message, "move them elsewhere", reason="file-exists")
         elif int(target.get("free") or needed) < needed:
@@ -209,10 +291,7 @@ class Postgresql(Preparation):
         is_stopped = f"! pg_ctlcluster {self.version} main status"
         return Command("stop PostgreSQL", f"systemctl stop postgresql {self._unit}\n{is_stopped}")
 
-    def _copy_configuration(self, host: Host) -> None:
-        """Give a standby the primary's settings and access rules, which it needs when it is promoted."""
-        packed = self.site.hosts[self.primary].run(f"tar -cC / {self._confdir[1:]}")
-        result = packed if packed.returncode else host.run("tar --backup=numbered -xC /", packed.stdout)
-        if result.returncode:
-            message = f"cannot copy {self._confdir} to {host.name}: {last_line(result.stderr)}"
-            raise failed(message, "correct that, then repeat the command", reason="cannot-write")
+    def _build_configuration_copy(self) -> Call:
+        """Return the task that gives a standby the primary's settings and access rules."""
+        copy = partial(copy_files, self.site.hosts[self.primary], [self._confdir], unpacking="--backup=numbered")
+        return Call(f"copy {self._confdir} from {self.primary}", copy)

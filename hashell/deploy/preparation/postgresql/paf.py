@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 import shlex
 from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
 
+from hashell.deploy.preparation.base import TOOLS
 from hashell.deploy.preparation.postgresql.instances import DEFAULT_PORT, GUARD_FILE, LABEL, Postgresql
-from hashell.deploy.preparation.site import TOOLS, Facts, find_subnet, list_addresses_beside, problem
-from hashell.deploy.preparation.tasks import Call, Command, File, Stage, Task
+from hashell.deploy.preparation.site import Facts, Node, find_subnet, list_addresses_beside, problem
+from hashell.deploy.preparation.tasks import Call, Command, File, Stage, Task, copy_files
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.election import count_copies
 
@@ -27,6 +31,8 @@ keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=7000'
 """
 # The start timeout gives a crashed standby time to replay its WAL.
 _GUARD = "[Service]\nExecStartPre=hashell resource guard\nTimeoutStartSec=1h\n"
+_STANDBY_LIST = r"""synchronous_standby_names = 'ANY (\d) \(("[^"]+"(?:, "[^"]+")*)\)'\n"""
+_PASSWORDS = "/var/lib/postgresql/.pgpass"
 _STORE_PASSWORD = """
 file=~postgres/.pgpass
 install -o postgres -g postgres -m 600 /dev/null $file.new
@@ -58,8 +64,17 @@ class PostgresqlPaf(Postgresql):
 
     page = "docs/recipes/postgresql-paf.md"
 
-    def list_packages(self) -> list[str]:
-        return [*super().list_packages(), TOOLS, "resource-agents", "resource-agents-paf"]
+    def lacks_service(self, node: Node) -> bool:
+        return super().lacks_service(node) or not self.replicas[node.name].get("system")
+
+    def check_source(self) -> Iterator[Diagnostic]:
+        if self.source and (not self.is_running or self.instances[self.primary].get("standby")):
+            message = f"{self.values['id']} has no primary, so {', '.join(self.targets.hosts)} cannot copy the database"
+            yield problem(message, f"why {self.values['id']}", reason="cluster-unhealthy")
+        yield from super().check_source()
+
+    def list_packages(self, node: Node) -> list[str]:
+        return [*super().list_packages(node), TOOLS, "resource-agents", "resource-agents-paf"]
 
     def derive_values(self) -> dict[str, str]:
         return {**super().derive_values(), "pgdata": self._confdir}
@@ -88,34 +103,68 @@ class PostgresqlPaf(Postgresql):
 
     def list_stages(self) -> list[Stage]:
         site, user, unit = self.site, self.values["user"], self._unit
+        guard = File(GUARD_FILE, _GUARD), Command("reload systemd", "systemctl daemon-reload")
+        if self.is_repeated:
+            copy = partial(copy_files, site.hosts[self.primary], [_PASSWORDS], unpacking="--backup=numbered")
+            first = self._build_disabling(), Call(f"copy {_PASSWORDS} from {self.primary}", copy)
+            return [{name: [*first, *self._list_standby_tasks(name), *guard] for name in self.targets.hosts}]
         standbys = [name for name in site.hosts if name != self.primary]
         password = secrets.token_urlsafe(24)
         psql = f"runuser -u postgres -- psql -X -v ON_ERROR_STOP=1 -p {self.port}"
-        synchronous = f"{self._confdir}/conf.d/cluster-synchronous.conf"
-        names = ", ".join(f'"{name}"' for name in site.hosts)
+        synchronous = self._build_standby_list()
         primary: list[Task] = [
             self._build_creation(),
             *self._list_settings(self.primary),
             *self._list_access_rules(),
             # Commits must not wait for standbys while the wizard copies the database.
-            Command("restart PostgreSQL as the primary", f"rm -f {synchronous}\nsystemctl restart {unit}"),
+            Command("restart PostgreSQL as the primary", f"rm -f {synchronous.path}\nsystemctl restart {unit}"),
             Command(f"create the role {user}", _CREATE_ROLE.format(psql=psql, user=user), password=password),
         ]
-        stop = self._build_stop()
         return [
             site.on_all(
                 self._build_disabling(),
                 Command("store a generated password", _STORE_PASSWORD.format(user=user), password=password),
             ),
             {self.primary: primary},
-            {name: [stop, *self._list_standby_tasks(name)] for name in standbys},
-            site.on_all(
-                stop,
-                File(synchronous, f"synchronous_standby_names = 'ANY {count_copies(len(site.hosts))} ({names})'\n"),
-                File(GUARD_FILE, _GUARD),
-                Command("reload systemd", "systemctl daemon-reload"),
-            ),
+            {name: self._list_standby_tasks(name) for name in standbys},
+            site.on_all(self._build_stop(), synchronous, *guard),
         ]
+
+    def _build_standby_list(self, count: int = 0) -> File:
+        """Return the file that has commits wait for `count` standbys, but at most as many as the nodes need."""
+        names = [f'"{name}"' for name in self.site.hosts if name not in self.barred]
+        count = min(count or len(names), count_copies(len(names)))
+        text = f"synchronous_standby_names = 'ANY {count} ({', '.join(names)})'\n"
+        return File(f"{self._confdir}/conf.d/cluster-synchronous.conf", text)
+
+    def _read_standby_lists(self) -> dict[str, re.Match[str]]:
+        """Return the count and the names of each node's list, unless the user has given it another form."""
+        path = Path(self._build_standby_list().path)
+        texts = self.site.map_nodes(lambda node: (node.host.read_optional(path) or b"").decode(errors="replace"))
+        return {name: found for name, text in texts.items() if (found := re.fullmatch(_STANDBY_LIST, text))}
+
+    def list_updates(self) -> list[Stage]:
+        """Name the present nodes in the lists of standbys. A list that omits a node may do so on purpose."""
+        lists = self._read_standby_lists()
+        named = {name for found in lists.values() for name in re.findall('"([^"]+)"', found[2])}
+        if not lists or not (self.is_recounted or named - self.site.hosts.keys()):
+            return []
+        file = self._build_standby_list(max(int(found[1]) for found in lists.values()))
+        return [dict.fromkeys([*lists, *self.targets.hosts], (self._build_update(file),))]
+
+    def list_endings(self) -> list[Stage]:
+        """Have commits wait for as many standbys as the nodes need. Before the new ones run, that could block them."""
+        file = self._build_standby_list()
+        lists = self._read_standby_lists().items()
+        lagging = [name for name, found in lists if f"({found[2]})" in file.text and found[0] < file.text]
+        return [dict.fromkeys(lagging, (self._build_update(file),))] if lagging else []
+
+    def _build_update(self, file: File) -> Command:
+        """Return one command that writes a file and reloads the server, because a missing reload would go unnoticed."""
+        new = f"{file.path}.new"
+        write = f"printf %s {shlex.quote(file.text)} >{new}\nsync {new}\nmv {new} {file.path}"
+        reload = f"runuser -u postgres -- {self._bindir}/pg_ctl -s reload -D {shlex.quote(self.datadir)} || true"
+        return Command("update the list of synchronous standbys", f"{write}\n{reload}")
 
     def _list_settings(self, node: str) -> list[File]:
         port = "" if self.port == DEFAULT_PORT else f" port={self.port}"
@@ -146,9 +195,14 @@ class PostgresqlPaf(Postgresql):
         address = list_addresses_beside(self.site, self.values["ip"])[self.primary]
         clone = _CLONE.format(data=data, label=LABEL, address=address, port=self.port, user=self.values["user"])
         server = f"{self._bindir}/postgres"
+        shared, own = self._list_settings(name)
+        # The user may have edited the shared file, and release 1.5 kept the node's name in it.
+        unname = Command(f"keep the name of {self.primary} out", f"sed -i '/^primary_conninfo/d' {shared.path}")
         return [
-            Call(f"copy {self._confdir} from {self.primary}", self._copy_configuration),
-            *self._list_settings(name),
+            self._build_stop(),
+            self._build_configuration_copy(),
+            unname if self.is_repeated else shared,
+            own,
             Command(f"copy the database from {self.primary}", clone),
             Command(title, swap),
             Command("check the configuration", f"runuser -u postgres -- {server} -D {self._confdir} -C port"),

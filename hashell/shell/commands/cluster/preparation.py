@@ -2,33 +2,39 @@
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Iterator, Mapping, Sequence
+import time
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import product
 
 from hashell.authoring.wizards import Wizard
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.host import Host, all_hosts, local_or_first, map_hosts
 from hashell.client.voters import resource_hosts
+from hashell.deploy.corosync.conf_updates import read_cluster_conf
+from hashell.deploy.growth import Growth
+from hashell.deploy.local_cluster import MEMBER_STATES
 from hashell.deploy.polling import attempts
-from hashell.deploy.preparation.fencing import Ipmi, Redfish, Sbd
-from hashell.deploy.preparation.nfs import NfsDrbd
-from hashell.deploy.preparation.nginx import Nginx
+from hashell.deploy.preparation.base import Preparation, Setting
+from hashell.deploy.preparation.fencing import PowerFencing
+from hashell.deploy.preparation.levels import write_levels
 from hashell.deploy.preparation.postgresql.ha import PostgresqlHa
-from hashell.deploy.preparation.postgresql.paf import PostgresqlPaf
-from hashell.deploy.preparation.site import Preparation, Site, problem
-from hashell.deploy.preparation.tasks import describe_stages, run_stages
+from hashell.deploy.preparation.site import Site, problem
+from hashell.deploy.preparation.tasks import run_stages
 from hashell.deploy.prerequisites import refuse
-from hashell.grammar.edit.statements import Mode
-from hashell.grammar.parse.parser import CrmParser
+from hashell.deploy.secrets.provisioning import fetch_cib
+from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.edit.nvpairs import delete_parameter, set_parameter
+from hashell.grammar.edit.statements import Mode, apply_statements
 from hashell.grammar.tokenizer import words_as_line
 from hashell.health.results import State
 from hashell.health.runner import check_health
-from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.lightclass import replace
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.election import read_record
 from hashell.model.exit_codes import ExitCode
+from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, UNPROVED
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fencing_method, is_fencing_enabled
-from hashell.model.workloads import profile_of
 from hashell.operations.commit import commit_workspace
 from hashell.operations.goals import Goal
 from hashell.operations.goals import State as GoalState
@@ -36,95 +42,17 @@ from hashell.operations.wait import take_baseline, wait_for_transition
 from hashell.shell.commands.cluster.paf_conversion import check_database, commit_database, stop_paf
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.commands.cluster.setup import require_real_host
+from hashell.shell.commands.cluster.wizard_job import Job
+from hashell.shell.commands.script.wizards import parse_request
 from hashell.shell.dispatch import run_line
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.section_and_value_lookup import CorosyncText
 
-_PREPARATIONS: dict[str, type[Preparation]] = {
-    "fencing-redfish": Redfish,
-    "fencing-ipmi": Ipmi,
-    "sbd": Sbd,
-    "nginx": Nginx,
-    "postgresql-ha": PostgresqlHa,
-    "postgresql-paf": PostgresqlPaf,
-    "nfs-drbd": NfsDrbd,
-}
 #: How long new replicas may take to become promotable.
 _REPLICA_SECONDS = 180.0
+_POLL_SECONDS = 3.0
 #: The rate, in KiB per second, for which the wait for a new standby allows.
 _SLOWEST_COPY = 10240
-
-
-class Job:
-    """A wizard whose hosts have been inspected and checked. Creating it changes nothing, and may raise HashellError.
-
-    `query` is the cluster's configuration, or None if the cluster does not exist yet.
-    """
-
-    def __init__(self, wizard: Wizard, given: Mapping[str, str], site: Site, query: CibQuery | None) -> None:
-        self.name = wizard.name
-        self.preparation = _PREPARATIONS[wizard.preparation](site, wizard.values(given), query)
-        self.preparation.inspect()
-        self.text = self.preparation.adapt(wizard.generate({**self.preparation.derive_values(), **given}))
-        self.command = self.preparation.list_command()
-        statements = CrmParser().parse_text(self.text).check()
-        self.primitives = {each.id: each.element for each in statements if each.keyword == "primitive"}
-        # The commit is the last step. After it, the data and the services belong to the cluster.
-        self.is_configured = query is not None and self._is_configured(query)
-        if query is not None and self.is_configured:
-            self.findings = [] if self.command else list(self._compare(query))
-        elif managed := list(self.preparation.check_unmanaged()):
-            self.findings = managed
-        else:
-            self.findings = list(self.preparation.check_distribution()) or self.preparation.list_problems()
-            ids = set() if query is None else {each.get("id") for each in query.root.iterfind("configuration//*")}
-            ids -= set(self.preparation.list_replaced())
-            if taken := [each.id for each in statements if each.id in ids and each.keyword != "property"]:
-                message = f"{self.name}: the configuration already has {', '.join(taken)}"
-                self.findings.append(problem(message, "choose another id with id=", reason="id-in-use"))
-
-    def _is_configured(self, query: CibQuery) -> bool:
-        if self.command:
-            return any(query.agent(each).type == "fence_sbd" for each in query.primitives())
-        kept = {each.get("id") for each in query.primitives()} - set(self.preparation.list_replaced())
-        return self.primitives.keys() <= kept
-
-    def _compare(self, query: CibQuery) -> Iterator[Diagnostic]:
-        """Yield a problem for each parameter that the existing resources do not have as the wizard would set it."""
-        for existing in (each for each in query.primitives() if each.get("id") in self.primitives):
-            name, actual = existing.get("id", ""), query.parameters(existing)
-            settings = profile_of(query.agent(existing)).open_prefixes
-            for pair in self.primitives[name].iterfind("instance_attributes/nvpair"):
-                key, value = pair.get("name", ""), pair.get("value", "")
-                is_free = key in ("pcmk_delay_base", "password") or key.startswith(settings)
-                if actual.get(key) != value and not is_free:
-                    yield problem(
-                        f"{name} exists with {key}={actual.get(key, '')}, but the wizard would set {value}",
-                        f"a wizard changes no existing resource: use `configure edit {name}`",
-                        reason="already-configured",
-                    )
-
-    @property
-    def problems(self) -> list[Diagnostic]:
-        return [each for each in self.findings if each.severity is Severity.ERROR]
-
-    @property
-    def warnings(self) -> list[Diagnostic]:
-        return [each for each in self.findings if each.severity is not Severity.ERROR]
-
-    def describe(self) -> Iterator[str]:
-        """Yield every command, file and statement of a run. The checks must have passed."""
-        if self.is_configured:
-            yield f"{self.name} is configured already, so there is nothing to do"
-            return
-        if replaced := self.preparation.list_replaced():
-            yield f"cluster: stop {replaced[0]}, which the commit replaces"
-        yield from describe_stages(self.preparation.plan())
-        if self.command:
-            yield f"cluster: hashell {shlex.join(self.command)}"
-        else:
-            yield "cluster: commit"
-            yield from (f"    {line}".rstrip() for line in self.text.splitlines())
 
 
 def read_site(session: Session) -> Site:
@@ -134,7 +62,7 @@ def read_site(session: Session) -> Site:
         raise failed("prepare=yes needs the live cluster", "leave the shadow CIB", reason="live-cluster-required")
     query, hosts = session.cib().query, resource_hosts(all_hosts(session.environ()))
     conf = CorosyncText(local_or_first(hosts).conf())
-    refuse([each for found in map_hosts(hosts, _check_login) for each in found])
+    refuse([each for found in map_hosts(hosts, lambda host: list(_check_member(host))) for each in found])
     return Site.read(
         {host.name: host for host in hosts},
         {host.name: conf.links()[0].get(host.listed_name, "") for host in hosts},
@@ -143,26 +71,38 @@ def read_site(session: Session) -> Site:
     )
 
 
-def _check_login(host: Host) -> Sequence[Diagnostic]:
+def read_growing_site(growth: Growth) -> tuple[Site, CibQuery]:
+    """Inspect the nodes of a cluster together with its newcomers, and return its configuration. Raises HashellError."""
+    assert growth.contact is not None
+    query = CibQuery(fetch_cib(growth.contact.host))  # an earlier wizard may have changed it
+    hosts = {name: host for name, host in growth.hosts.items() if name not in growth.voters}
+    has_fencing = is_fencing_enabled(query) and has_fencing_method(query)
+    site = Site.read(hosts, growth.addresses, votes=growth.count_votes(), has_fencing=has_fencing)
+    return replace(site, newcomers=[each.name for each in growth.newcomers if not each.is_running]), query
+
+
+def _check_member(host: Host) -> Iterator[Diagnostic]:
     try:
-        host.run("true")
+        if read_cluster_conf(host) is None:
+            hint = f"name it with -N in the site script, or run on {host.name}: cluster replace -c HOST"
+            yield problem(f"{host.name} has no corosync.conf, as after a reinstallation", hint, reason="not-in-cluster")
     except HashellError as error:
-        return error.diagnostics
-    return ()
+        yield from error.diagnostics
 
 
 def run_with_preparation(session: Session, wizard: Wizard, given: Mapping[str, str], *, commit: bool) -> ExitCode:
     """Prepare the hosts and configure the cluster, or without `commit` only print that. Raises HashellError."""
     wizard.values(given)  # a mistyped value needs no host
     if not commit or session.options.decline:
-        session.out("\n".join(_check(session, wizard, given).describe()))
+        session.out("\n".join(describe_job(_check(session, wizard, given))))
         return ExitCode.OK
     job = _prepare_and_commit(session, wizard, given)
-    if job.is_configured:
-        session.note(f"{wizard.name} is configured already, so its hosts and resources are left unchanged")
-    elif job.command:
-        return _run_command(session, job.command)
-    return ExitCode.OK if job.command else _wait_for_service(session, job)
+    return _run_command(session, job.command) if job.command else _wait_for_service(session, job)
+
+
+def describe_job(job: Job) -> list[str]:
+    """Return the lines of a job's dry run."""
+    return job.describe() or [f"{job.name} is configured already, and no node lacks it"]
 
 
 def _check(session: Session, wizard: Wizard, given: Mapping[str, str]) -> Job:
@@ -173,35 +113,107 @@ def _check(session: Session, wizard: Wizard, given: Mapping[str, str]) -> Job:
 
 
 @exclusive
+def equip_newcomers(session: Session, growth: Growth) -> None:
+    """Give the newcomers what the script's wizards have given the other nodes. Raises HashellError.
+
+    This precedes their join, so that the cluster never has a node that it cannot fence, or that fails a start.
+    """
+    for request in map(parse_request, session.early_wizards):
+        job = Job(request.wizard, request.given, *read_growing_site(growth))
+        if job.is_configured:
+            refuse(job.problems)
+            session.warn_once(*job.warnings)
+            _converge(session, job)
+
+
+@exclusive
 def _prepare_and_commit(session: Session, wizard: Wizard, given: Mapping[str, str]) -> Job:
     job = _check(session, wizard, given)
-    if job.is_configured:
+    map_hosts(job.finished, lambda host: host.remove(job.mark))
+    if not (lines := job.describe()):
+        session.note(describe_job(job)[0])
         return job
-    SessionCluster(session).review("" if job.command else job.text)
+    if not job.is_configured:
+        SessionCluster(session).review("" if job.command else job.text)
     if session.is_typed and not session.has_agreed:
-        session.out("\n".join(job.describe()))
+        session.out("\n".join(lines))
         session.confirm("Prepare the hosts and commit this")
     confirmed = {*session.confirmed}
     session.end_line()  # the preparation can take hours
     session.confirmed.update(confirmed)
     preparation = job.preparation
-    try:
-        if isinstance(preparation, PostgresqlHa):
-            installation, *stages = preparation.plan()
-            run_stages(session.tell, preparation.site.hosts, [installation])
-            check_database(session, preparation, job.text)
-            primary = stop_paf(session, preparation) if preparation.paf else preparation.primary
-            run_stages(session.tell, preparation.site.hosts, stages)
-            commit_database(session, preparation, job.text, primary)
-            return job
+    if job.is_configured:
+        _converge(session, job)
+    elif isinstance(preparation, PostgresqlHa):
+        _create_database(session, preparation, job.text)
+    else:
         run_stages(session.tell, preparation.site.hosts, preparation.plan())
         if not job.command:
-            space = session.workspace
-            space.apply(space.parser.parse_text(job.text, f"({job.name})").check(), Mode.CREATE)
-            commit_workspace(session, space, last=True)
+            _commit(session, job, [])
+    return job
+
+
+def _create_database(session: Session, preparation: PostgresqlHa, text: str) -> None:
+    installation, *stages = preparation.plan()
+    try:
+        run_stages(session.tell, preparation.site.hosts, [installation])
+        check_database(session, preparation, text)
+        primary = stop_paf(session, preparation) if preparation.paf else preparation.primary
+        run_stages(session.tell, preparation.site.hosts, stages)
+        commit_database(session, preparation, text, primary)
     finally:
         session.drop_workspace()
-    return job
+
+
+def _converge(session: Session, job: Job) -> None:
+    """Prepare the nodes that lack a configured service, and update its resources without restarting it."""
+    preparation, site = job.preparation, job.preparation.site
+    targets = preparation.targets.hosts
+    map_hosts(targets.values(), lambda host: host.write(job.mark, b""))
+    updates = [] if site.newcomers else preparation.list_updates()
+    run_stages(session.tell, site.hosts, [*preparation.plan(), *updates])
+    map_hosts(targets.values(), lambda host: host.remove(job.mark))
+    if site.is_joining_here:
+        return
+    settings = [*job.settings, *(() if site.newcomers else job.counts)]
+    _commit(session, job, settings)
+    for line in job.describe_changes(settings):
+        session.note(line)
+    # The cluster remembers that a member could not run the service, or that a device had a wrong password.
+    board = session.board()
+    if isinstance(preparation, PowerFencing):
+        for name in {each.resource for each in board.failures} & {*preparation.list_devices().values()}:
+            session.run(session.cluster().cleanup(name))
+    elif not preparation.provides_fencing:
+        online = [node.name for node in board.nodes if node.name in targets and node.state in MEMBER_STATES]
+        for name, node in product(job.primitives, online):
+            session.run(session.cluster().refresh(name, node))
+
+
+def _commit(session: Session, job: Job, settings: Sequence[Setting]) -> None:
+    if not (job.text or settings or job.levels):
+        return
+    space, preparation = session.workspace, job.preparation
+    try:
+        with space.change():
+            apply_statements(space.config, space.parser.parse_text(job.text, f"({job.name})").check(), Mode.CREATE)
+            for resource, name, value, tag in settings:
+                if value:
+                    set_parameter(space.config, resource, name, value, tag=tag)
+                else:
+                    delete_parameter(space.config, resource, name, tag=tag)
+            for node, levels in job.levels.items():
+                write_levels(space.config, node, levels)
+            # A drill has proved the former controller.
+            for node in preparation.list_recabled() if isinstance(preparation, PowerFencing) else ():
+                set_node_attribute(space.config, node, PROOF_ATTRIBUTE, UNPROVED)
+        # The devices and levels of a newcomer name it before the cluster knows it.
+        newcomers = set(preparation.site.newcomers)
+        found = space.findings()[1] if newcomers else []
+        expected = [each for each in found if not newcomers.isdisjoint(each.text().split())]
+        commit_workspace(session, space, last=True, known=expected)
+    finally:
+        session.drop_workspace()
 
 
 def _run_command(session: Session, words: list[str]) -> ExitCode:
@@ -214,41 +226,51 @@ def _run_command(session: Session, words: list[str]) -> ExitCode:
 
 def _wait_for_service(session: Session, job: Job) -> ExitCode:
     """Wait until the wizard's resources run, and until their replicas could take over."""
-    if isinstance(job.preparation, PostgresqlHa) and not job.is_configured:
-        _wait_for_election(session, job.preparation)
-    goals = [Goal(name, GoalState.CONFIGURED) for name in job.primitives]
-    if code := wait_for_transition(session, take_baseline(session), goals=goals, step=f"starting {job.name}"):
-        return code
-    if job.preparation.has_replicas:
-        session.tell(*_wait_until_healthy(session))
-    board = session.board()
-    places = (f"{name} on {' '.join(sorted(board.places(name))) or 'no node'}" for name in job.primitives)
-    session.note(f"{job.name}: running {', '.join(places)}")
+    preparation = job.preparation
+    if isinstance(preparation, PostgresqlHa) and not job.is_configured:
+        _wait_for_election(session, preparation, preparation.site.hosts)
+    if goals := [Goal(name, GoalState.CONFIGURED) for name in job.primitives if session.cib().find(name) is not None]:
+        if code := wait_for_transition(session, take_baseline(session), goals=goals, step=f"starting {job.name}"):
+            return code
+        if isinstance(preparation, PostgresqlHa):
+            _wait_for_election(session, preparation, session.board().places(preparation.server))
+        if job.is_configured and (endings := preparation.list_endings()):
+            run_stages(session.tell, preparation.site.hosts, endings)
+        if preparation.has_replicas:
+            session.tell(*_wait_until_healthy(session, preparation))
+        board = session.board()
+        places = (f"{name} on {' '.join(sorted(board.places(name))) or 'no node'}" for name in job.primitives)
+        session.note(f"{job.name}: running {', '.join(places)}")
     promoted = (record.primary for name in job.primitives if (record := read_record(session.cib().root, name)))
-    session.tell(*job.preparation.list_advice(next(promoted, "")))
+    session.tell(*preparation.list_advice(next(promoted, "")))
     return ExitCode.OK
 
 
-def _wait_for_election(session: Session, preparation: PostgresqlHa) -> None:
-    """Wait until the agent lists every node. It elects and copies between transitions, while the cluster is idle."""
+def _wait_for_election(session: Session, preparation: PostgresqlHa, nodes: Collection[str]) -> None:
+    """Wait until the agent lists the nodes. It elects and copies between transitions, while the cluster is idle."""
     size = int(preparation.instances[preparation.primary].get("size") or 0)
     for _ in attempts(_REPLICA_SECONDS + size / _SLOWEST_COPY, 1.0):
         record = read_record(session.cib().root, preparation.server)
-        missing = preparation.site.hosts.keys() - (record.members if record and not record.ballot else ())
+        missing = {*nodes} - (record.members if record and not record.ballot else set())
         if not missing:
             break
         session.show_progress(f"waiting for the database on {' '.join(sorted(missing))}")
     session.show_progress("")
 
 
-def _wait_until_healthy(session: Session) -> list[Diagnostic]:
-    """Wait until `cluster health` passes, and return its remaining problems as warnings."""
-    problems = []
-    for _ in attempts(_REPLICA_SECONDS, 3.0):
+def _wait_until_healthy(session: Session, preparation: Preparation) -> list[Diagnostic]:
+    """Wait until `cluster health` passes, and return its remaining problems as warnings. A copy may take any time."""
+    deadline = time.monotonic() + _REPLICA_SECONDS
+    while True:
         checks = check_health(session.connection).checks
         problems = [check for check in checks if check.state in (State.PROBLEM, State.UNKNOWN)]
-        if not problems:
+        while copied := preparation.describe_copy():
+            session.show_progress(f"waiting for the new replica: {copied}")
+            deadline = time.monotonic() + _REPLICA_SECONDS
+            time.sleep(_POLL_SECONDS)
+        if not problems or time.monotonic() > deadline:
             break
         session.show_progress(f"waiting for the cluster to become healthy: {problems[0].message}")
+        time.sleep(_POLL_SECONDS)
     session.show_progress("")
     return [Warned(message=check.message, hint=check.advice) for check in problems]

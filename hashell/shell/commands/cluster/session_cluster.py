@@ -80,7 +80,9 @@ class SessionCluster:
         finally:
             self._session.drop_workspace()
         self._session.connection.approve_change()
-        self._session.confirm_risks(find_risks(before, after, self._session.target, outage=True), in_scripts=True)
+        # The procedure has yet to prepare the hosts, so only its commit inspects them.
+        risks = find_risks(before, after, self._session.target, outage=True, with_hosts=False)
+        self._session.confirm_risks(risks, in_scripts=True)
 
     def configure(self, statements: str) -> None:
         try:

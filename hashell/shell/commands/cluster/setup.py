@@ -6,22 +6,23 @@ import os
 from collections.abc import Collection
 from contextlib import suppress
 from copy import deepcopy
+from functools import partial
 from typing import cast
 
 from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.client.fencing.devices import suggest_device_command
 from hashell.client.host import Host, all_hosts, chosen_hosts, in_cluster, local_hostname, map_hosts, this_host
 from hashell.client.sources import LiveSource
 from hashell.client.ssh import Login, parse_users, read_users
 from hashell.deploy import cluster_init, cluster_join, node_removal, node_replacement, prerequisites, setup_stages
+from hashell.deploy.cluster_init import Survey
 from hashell.deploy.corosync import conf_updates, key_rotation, quorum_device
+from hashell.deploy.growth import Growth, survey_growth
 from hashell.deploy.host_setup import packages, ssh_keys
 from hashell.deploy.local_cluster import LocalCluster
 from hashell.deploy.node_control import has_daemons, is_cluster_running
 from hashell.deploy.nodelist_lock import lock_node_list
-from hashell.deploy.prerequisites import Survey
 from hashell.deploy.rolling_upgrade import version_skew
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.deploy.secrets.provisioning import fetch_cib
@@ -37,8 +38,10 @@ from hashell.model.release import VERSION
 from hashell.operations.configuration_risks import find_configuration_risks
 from hashell.settings import NodeSettings
 from hashell.shell.command_options import Arguments
+from hashell.shell.command_table import load_handler
 from hashell.shell.commands import corosync
 from hashell.shell.commands.cluster import corosync_conf, lifecycle, sbd
+from hashell.shell.commands.cluster.node_equipment import warn_if_unequipped, warn_of_counts
 from hashell.shell.commands.cluster.outages import confirm_removal
 from hashell.shell.commands.cluster.session_cluster import SessionCluster, exclusive
 from hashell.shell.diagnostics import usage_error
@@ -89,13 +92,25 @@ _REFUSED = {
 }
 
 
-def _options(session: Session, words: Arguments, command: str) -> Options:
+def read_options(session: Session, words: Arguments, command: str) -> Options:
+    """Return the options of `init` or `join`, with those of the session. Raises HashellError."""
     options = parse_options(words, command)
-    options.terminal = session.terminal and not session.options.decline
+    # A password login would authorize a key.
+    options.terminal = session.terminal and not (session.options.decline or session.options.dry_run)
+    options.trusts_key = partial(_ask_about_key, session) if options.terminal else None
     options.force = session.options.force
     options.accepts_timing = Hazard.UNSAFE_TIMING in session.accepted
     options.expects_fencing = session.expects_fencing
     return options
+
+
+def _ask_about_key(session: Session, name: str, fingerprints: str) -> bool:
+    """Ask whether to trust the new SSH keys of a node that may have been reinstalled. -y and -F are no answer."""
+    with suppress(HashellError, EOFError):
+        if SessionCluster(session).node_state(name) in ("offline", "UNCLEAN", "unknown"):
+            question = f"{name} has new SSH keys: {fingerprints}. Trust them, because it was reinstalled (y/n)? "
+            return session.answer(question, ("yes", "no")) == "yes"
+    return False
 
 
 # -- a new cluster -----------------------------------------------------------------------------------------------
@@ -107,26 +122,26 @@ def init(session: Session, words: Arguments) -> ExitCode:
         if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
             raise usage_error("cluster", _USAGE["init"], "an embedded cluster takes only --embedded [N] [--remotes N]")
         return lifecycle.start(session, words)
-    options = _options(session, words, "init")
+    options = read_options(session, words, "init")
     lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
     if options.stage not in ("", "corosync"):
         return _run_init_stage(session, options)
     path = NodeSettings().corosync_conf
     old = cluster_init.read_existing_cluster()
+    is_kept = old is not None and cluster_init.may_grow(old, options) and is_cluster_running(NodeSettings())
     if old is not None and not (
-        options.yes or session.ask(f"{path} exists: create a new cluster and keep a backup of the old file")
+        is_kept or options.yes or session.ask(f"{path} exists: create a new cluster and keep a backup of the old file")
     ):
         raise failed(
             f"{path} exists, so this host is in a cluster already",
             "`cluster init -y` creates a new cluster and keeps the old file; `cluster start` starts the existing one",
             reason="already-in-cluster",
         )
-    is_created = old is not None and cluster_init.is_already_created(old, options)
-    if is_created and cluster_init.read_unfinished(options) is None:
+    if options.stage and old is not None and cluster_init.is_already_created(old, options):
         return _resume_existing(session, options)
     survey = prerequisites.survey_new_cluster(session.tell, options)
-    if survey.is_created:
-        return _resume_existing(session, options)
+    if survey.existing:
+        return _grow(session, options, survey_growth(session.tell, options, survey, read_node_state))
     session.tell(*survey.warnings)
     prerequisites.refuse(survey.problems)
     # -y and -F do not accept the offer of a second link, because scripts use them.
@@ -154,10 +169,26 @@ def _create(session: Session, options: Options, survey: Survey, *, may_ask: bool
     return execute_plan(plan if survey.unfinished is None else cluster_init.drop_rollback(plan), session.tell)
 
 
+def _grow(session: Session, options: Options, growth: Growth) -> ExitCode:
+    """Add the named hosts that an existing cluster lacks, after the script's wizards have prepared them."""
+    session.tell(*growth.warnings)
+    prerequisites.refuse(growth.problems)
+    if not growth.newcomers:
+        return _resume_existing(session, options)
+    if not options.quiet:
+        session.print_lines(growth.describe(install=options.install))
+    session.confirm(f"Let {' '.join(each.name for each in growth.newcomers)} join", yes=options.yes)
+    growth.prepare_hosts(session.tell, install=options.install)
+    load_handler("cluster.preparation:equip_newcomers")(session, growth)
+    growth.join(session.tell, sorted(session.accepted))
+    code = SessionCluster(session).settle()
+    for each in (each for each in growth.newcomers if not each.is_voter):
+        warn_if_unequipped(session, each.name, with_counts=not session.early_wizards)
+    return code
+
+
 def describe_init(options: Options, survey: Survey) -> list[str]:
     """Return what `cluster init` would do on the hosts of a survey without problems. Raises HashellError."""
-    if survey.is_created:
-        return [f"cluster {options.cluster} already exists and is left unchanged"]
     hosts = [*survey.hosts.values()]
     lacking = [host.name for host in hosts if options.install and not packages.has_program(host, "hashelld")]
     notes: list[Diagnostic] = []
@@ -226,7 +257,7 @@ def _run_shared_stage(session: Session, options: Options) -> ExitCode:
 
 def join(session: Session, words: Arguments) -> ExitCode:
     """Add this host to the cluster of the node given with -c."""
-    options = _options(session, words, "join")
+    options = read_options(session, words, "join")
     lifecycle.refuse_on_remote_node(session, "cluster remove-remote NODE")
     if not options.contact and options.stage not in ("firewalld", "csync2"):
         raise usage_error("cluster", _USAGE["join"], "-c is missing: name a node of the cluster to join")
@@ -258,12 +289,13 @@ def join(session: Session, words: Arguments) -> ExitCode:
     session.confirm(f"Add {local_hostname()} to cluster {found.text.cluster}", yes=options.yes)
     if options.install:
         packages.install_missing(session.tell, [this_host()], "hashelld")
+    is_driven = cluster_join.UNFINISHED_JOIN.exists()  # by `cluster init`, which reports what the node lacks
     code = cluster_join.join(session.tell, running, options, found)
     if options.install:  # root now has SSH access to all nodes
         packages.install_missing(session.tell, found.others, "hashell")
     session.tell(*version_skew.version_skew_warnings(version_skew.query_releases([found.contact, this_host()])))
-    if not found.voter:
-        _warn_if_unfenceable(session)
+    if not (found.voter or is_driven):
+        warn_if_unequipped(session, local_hostname())
     return code
 
 
@@ -281,34 +313,24 @@ def replace_node(session: Session, words: Arguments) -> ExitCode:
         problem = "run this on the new host, and name a running node with -c"
         usage = "replace -c HOST [-y] [-i ADDRESS|INTERFACE]…"
         raise usage_error("cluster", usage, problem)
-    options, running = _options(session, words, "join"), SessionCluster(session)
+    options, running = read_options(session, words, "join"), SessionCluster(session)
     lifecycle.refuse_on_remote_node(session, "cluster replace")
-    found = node_replacement.inspect(session.tell, options, _read_node_state)
+    found = node_replacement.inspect(session.tell, options, read_node_state)
     session.out("\n".join(cluster_join.plan(running, options, found).lines()))
     session.confirm(f"Replace node {local_hostname()} with this host", yes=options.yes)
     node_replacement.forget_fencing_proof(session.tell, found)
+    is_driven = cluster_join.UNFINISHED_JOIN.exists()
     code = cluster_join.join(session.tell, running, options, found)
     session.tell(*version_skew.version_skew_warnings(version_skew.query_releases([found.contact, this_host()])))
-    if not found.voter:
+    if not (found.voter or is_driven):
         name = local_hostname()
+        warn_if_unequipped(session, name)
         session.note(f"test the fence device of {name} with this host: on another node, run `cluster drill {name}`")
     return code
 
 
-def _read_node_state(cib: etree._Element, name: str) -> str:
+def read_node_state(cib: etree._Element, name: str) -> str:
     return next((node.state for node in build_board(cib).nodes if node.name == name), "")
-
-
-def _warn_if_unfenceable(session: Session) -> None:
-    """Warn if the existing fence devices do not cover this newly joined node."""
-    me = local_hostname()
-    try:
-        if any(node == me and not gap.device for node, gap in session.board().unfenced):
-            command = suggest_device_command(session.cib().root, me)
-            message = f"no fence device covers {me}: if this node is lost, its resources may never be recovered"
-            session.tell(Warned(message=message, hint=f"add a fence device with `{command}`; see `help Fencing`"))
-    except HashellError:
-        return  # the join succeeded, and `cluster health` reports this too
 
 
 def remove(session: Session, words: Arguments) -> ExitCode:
@@ -333,6 +355,7 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     with suppress(HashellError):  # this host may be the one that was removed
         if corosync.has_fence_race(session):
             session.tell(Warned(message=RACE[0], hint=RACE[1]))
+        warn_of_counts(session, names)
     return ExitCode.OK
 
 

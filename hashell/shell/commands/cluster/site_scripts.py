@@ -10,15 +10,19 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from hashell.client.diagnostics import Note, Warned, failed
+from hashell.deploy.cluster_init import Survey
+from hashell.deploy.growth import survey_growth
 from hashell.deploy.preparation.site import Site, problem
 from hashell.deploy.prerequisites import refuse, survey_new_cluster
+from hashell.deploy.setup_options import Options
 from hashell.lightclass import replace
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.exit_codes import ExitCode
 from hashell.model.query import CibQuery
 from hashell.shell.command_options import Arguments
-from hashell.shell.commands.cluster.preparation import Job, read_site
-from hashell.shell.commands.cluster.setup import describe_init, parse_options
+from hashell.shell.commands.cluster.preparation import describe_job, read_growing_site, read_site
+from hashell.shell.commands.cluster.setup import describe_init, read_node_state, read_options
+from hashell.shell.commands.cluster.wizard_job import Job
 from hashell.shell.commands.script.wizards import parse_request
 from hashell.shell.script_files import Call, parse_script
 from hashell.shell.session import Session
@@ -31,7 +35,7 @@ def check_hosts(session: Session, text: str, file: str) -> ExitCode:
         session.note("checking the hosts")
         preflight = Preflight(session)
         preflight.run(calls)
-        session.expects_fencing = preflight.has_fencing_wizard
+        session.expects_fencing, session.early_wizards = preflight.has_fencing_wizard, preflight.wizards
     return ExitCode.OK
 
 
@@ -76,6 +80,7 @@ class Preflight:
         self._obstacle = ""  # why the remaining wizards cannot be checked in advance
         self._may_fence = False
         self.has_fencing_wizard = False
+        self.wizards: list[list[str]] = []  #: the arguments of each wizard that prepares hosts
 
     def run(self, calls: Sequence[Call]) -> list[str]:
         """Return the description of what the commands would do. Raises HashellError with all problems."""
@@ -121,16 +126,10 @@ class Preflight:
 
     def _check_init(self, arguments: Arguments) -> Iterator[str]:
         self._obstacle = "`cluster init` cannot reach all hosts"
-        options = parse_options(arguments, "init")
-        # A password login would authorize a key.
-        options.terminal = self._session.terminal and not self._session.options.dry_run
+        options = read_options(self._session, arguments, "init")
         survey = survey_new_cluster(self._session.tell, options)
-        if survey.is_created:
-            self._obstacle = "the cluster is stopped"
-            with suppress(HashellError):
-                self._session.cib()
-                self._obstacle = ""
-            yield f"cluster {options.cluster} exists already"
+        if survey.existing:
+            yield from self._check_growth(options, survey)
             return
         self._problems += [*survey.problems, *map(_as_error, survey.warnings)]
         votes = len(survey.hosts) + bool(options.device)
@@ -139,8 +138,30 @@ class Preflight:
         if self._session.options.dry_run and not survey.problems:
             yield from describe_init(options, survey)
 
+    def _check_growth(self, options: Options, survey: Survey) -> Iterator[str]:
+        growth = survey_growth(self._session.tell, options, survey, read_node_state)
+        self._problems += growth.problems
+        yield f"cluster {options.cluster} exists already"
+        if growth.problems:
+            self._obstacle = "not all hosts can join the cluster"
+            return
+        if self._session.options.dry_run:
+            self._session.warn_once(*growth.warnings)
+            yield from growth.describe(install=options.install)
+        if growth.newcomers:
+            self._site, self._query = read_growing_site(growth)
+            self._obstacle = ""
+            yield "the wizards below prepare these hosts before they join"
+            return
+        self._obstacle = "the cluster is stopped"
+        with suppress(HashellError):
+            self._session.cib()
+            self._obstacle = ""
+
     def _check_wizard(self, call: Call) -> Iterator[str]:
         request = parse_request(call.arguments)
+        if call.name == "script run" and not request.is_dry_run:
+            self.wizards.append(call.arguments)
         had_fencing, self._may_fence = self._may_fence, True  # a fencing wizard's own problems are reported once
         if self._obstacle:
             self._session.tell(Note(message=f"{request.wizard.name} is not checked yet: {self._obstacle}"))
@@ -156,7 +177,7 @@ class Preflight:
         self._problems += job.problems
         if not self._problems:
             self._session.warn_once(*job.warnings)
-            yield from job.describe()
+            yield from describe_job(job)
 
 
 def _as_error(warning: Diagnostic) -> Diagnostic:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.lab.harness.redfish import PASSWORD, Controller, Power, make_authority
 from tests.vm.lab import ADMIN_NET, REPO, Lab
-from tests.vm.pair import CLIENT, FENCING, NODES, Pair, run_concurrently
+from tests.vm.pair import CLIENT, FENCING, NODES, Pair, find_peer, run_concurrently
 from tests.vm.workloads import NFS
 
 #: The example, with the addresses of this lab's controllers.
@@ -38,6 +38,7 @@ class BarePair(Pair):
     def __init__(self, lab: Lab, logs: Path) -> None:
         super().__init__(lab, NFS, logs)
         self._controllers = ExitStack()
+        self._dead: set[int] = set()  # the guests that do not start when their controller switches them on
 
     def boot(self) -> None:
         super().boot()
@@ -48,7 +49,7 @@ class BarePair(Pair):
         power = Power(
             is_on=lambda number: self.lab.call("status", number).strip() == "on",
             off=lambda number: self.lab.call("kill", number),
-            on=lambda number: self.lab.call("on", number),
+            on=lambda number: None if number in self._dead else self.lab.call("on", number),
         )
         for number in NODES.values():
             controller = self.lab.run_inside(lambda number=number: self._create_controller(number, power))
@@ -81,6 +82,17 @@ class BarePair(Pair):
         assert code == 0, output
         self.expect_reset("node2")
         self.power_on("node2")
+
+    def reinstall(self, node: str) -> None:
+        """Let a node die, and once the cluster has fenced it, give it new disks that have only the sudo account."""
+        self._dead.add(NODES[node])
+        self.power_off(node)
+        self.wait_for(f"hashell status | grep -qi 'offline:.*{node}'", find_peer(node))
+        self.lab.call("down", NODES[node])
+        self._dead.clear()
+        self.power_on(node)
+        self.customize(node)
+        self.run(_ADD_ACCOUNT, node)
 
     def hand_over_to_trial(self) -> None:
         """Switch to the lab's fence device, which counts the fencings and leaves a node off, and mount the export."""

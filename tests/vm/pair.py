@@ -110,8 +110,10 @@ class Pair(Guests):
     def boot(self) -> None:
         """Boot new guests, and give them the names, addresses and devices of the examples."""
         self.power_on(*self.guests)
-        server = Path(fileserver.__file__).read_text()
-        run_concurrently(lambda node: self.run(f"guest={self.guests[node]}{_CUSTOMIZE}", node, server), self.guests)
+        run_concurrently(self.customize, self.guests)
+
+    def customize(self, node: str) -> None:
+        self.run(f"guest={self.guests[node]}{_CUSTOMIZE}", node, Path(fileserver.__file__).read_text())
 
     def create(self, token_ms: int) -> None:
         """Boot new guests, set up the cluster and start the workload."""

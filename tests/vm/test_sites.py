@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import time
 
 import pytest
@@ -13,6 +14,10 @@ from tests.vm.pair import CLIENT, NODES, RECOVERY_TIMEOUT
 
 DISK = "/dev/vg0/r0"
 ERASING = SCRIPT.replace(f"disk={DISK}", f"disk={DISK} erase={DISK}")
+# It ends at its first failed write.
+WRITER = """set -e; for n in $(seq 100000); do
+    echo $n | dd of=/srv/data/numbers oflag=append conv=notrunc,fsync status=none; echo $n >>/run/acknowledged; sleep 1
+done""".replace("$", "$$")
 
 
 def list_errors(output):
@@ -61,6 +66,38 @@ def test_nfs_site_erases_only_a_named_disk_and_continues_after_a_lost_host(clust
     assert "kept" in pair.run(f"{pair.workload.mount} cat /srv/data/file", CLIENT)
     for node in NODES:
         assert not pair.succeeds(f"grep -rw {PASSWORD} /var/lib/pacemaker/cib", node)
+
+
+@pytest.mark.timeout(3600)
+def test_unchanged_nfs_script_replaces_a_dead_server_while_a_client_writes(clusters, record_property):
+    pair = clusters.create_bare_pair()
+    pair.build_site()
+    pair.run(f"{pair.workload.mount} systemd-run --unit writer sh -c {shlex.quote(WRITER)}", CLIENT)
+    pair.run("hashell -w resource move nfs-disk-clone node2", "node1")
+    pair.reinstall("node2")
+
+    pair.run("cat >/run/lost.crm", "node1", SCRIPT)
+    for sign, is_lost in (("test -e /etc/hashell/ssh-users", False), ("command -v drbdadm", True)):
+        with pair.lab.spawn(1, "runuser -u admin -- sudo hashell -f /run/lost.crm </dev/null") as run:
+            pair.wait_for(sign, "node2")
+            if is_lost:
+                pair.run("sync", "node2")
+                pair.power_off("node2")
+            else:
+                pair.run("pkill -INT -f '^[^ ]*python.* /run/lost.crm'", "node1")
+            wait_until(lambda: run.poll() is not None, "the script to end", timeout=RECOVERY_TIMEOUT)
+        assert run.returncode != 0
+    pair.power_on("node2")
+    began = time.monotonic()
+    pair.build_site()
+    record_property("failover", f"nfs-site: the continued replacement took {time.monotonic() - began:.0f} s")
+    assert not pair.find_health_alarms("node1")
+    assert "never" not in pair.run("hashell node attribute node2 show hashell-fencing-proved", "node1")
+
+    pair.run("hashell -w resource move nfs-disk-clone node2", "node1")
+    acknowledged = pair.run("systemctl is-active --quiet writer; cat /run/acknowledged", CLIENT).split()
+    assert acknowledged and {*acknowledged} <= {*pair.run("cat /srv/nfs/share/numbers", "node2").split()}
+    record_property("failover", f"nfs-site: node2 has all {len(acknowledged)} acknowledged writes")
 
 
 @pytest.mark.smoke

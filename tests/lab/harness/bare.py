@@ -1,4 +1,4 @@
-"""Debian 13 hosts as an installer leaves them: systemd, sshd without root login, and the sudo account `admin`.
+"""Debian hosts as an installer leaves them: systemd, sshd without root login, and the sudo account `admin`.
 
 They have no cluster software, no services and no Python. apt installs from a partial copy of Debian's archive on their
 disk. As on any Debian host, it adds recommended packages and starts the services that it installs.
@@ -17,14 +17,19 @@ from pathlib import Path
 from tests.lab.harness import admin, debian_images, extras, packaged
 from tests.lab.harness.peerlab import HOME, Host, LabError
 from tools.packages import repository
+from tools.packages.contents import Release
 
 ACCOUNT = "admin"
 _INSTALLED = ("systemd", "systemd-sysv", "libpam-systemd", "dbus", "openssh-server", "sudo", "iproute2", "procps")
 #: What the archive offers besides hashell's dependencies. Pacemaker is there so that apt can choose it by mistake.
-_OFFERED = ("nginx", "curl", "postgresql", "resource-agents-paf", "fence-agents-redfish", "fence-agents-ipmilan",
-            "ipmitool", "iputils-arping", "iputils-ping", "pacemaker", "python3", "rsync")  # fmt: skip
-#: Recommended packages that it lacks: the agents of all clouds, and settings that would reach this machine's kernel.
-_WITHHELD = ("fence-agents", "linux-sysctl-defaults")
+_OFFERED = ("nginx", "curl", "postgresql", "resource-agents-paf", "ipmitool", "iputils-arping", "iputils-ping",
+            "pacemaker", "python3", "rsync")  # fmt: skip
+#: The fence agents of each release. A minus withholds a recommended package: the agents of all clouds, and settings
+#: that would reach this machine's kernel.
+_BY_RELEASE = {
+    "debian12": ("fence-agents",),
+    "debian13": ("fence-agents-redfish", "fence-agents-ipmilan", "fence-agents-", "linux-sysctl-defaults-"),
+}
 _ARCHIVE = "srv/debian"
 _DOWNLOAD = """
 set -e
@@ -42,12 +47,13 @@ _VOLATILE = ("var/log/", "var/tmp/", "var/lib/systemd/", "var/lib/wtmpdb/", "var
 _DPKG_LOG = "var/log/dpkg.log"
 
 
-def create(host: Host, names: Mapping[Host, str]) -> None:
+def create(host: Host, names: Mapping[Host, str], system: str) -> None:
     """Boot a new host. `names` has the name of every host of its site."""
-    admin.switch_on(host, _build_image())
+    admin.switch_on(host, _build_image(system))
     # The image was built with this machine's apt settings, and without starting services.
     host.run("sh", "-c", "rm -rf /usr/sbin/policy-rc.d /etc/apt/apt.conf.d/* /var/lib/apt/lists/*", check=True)
-    host.write("/etc/apt/sources.list", f"deb [trusted=yes] file:/{_ARCHIVE} trixie main\n")
+    suite = extras.packages_release(system).suite
+    host.write("/etc/apt/sources.list", f"deb [trusted=yes] file:/{_ARCHIVE} {suite} main\n")
     host.write("/etc/resolv.conf", "")
     host.write("/etc/dpkg/dpkg.cfg.d/lab", "force-unsafe-io\n")  # The hosts lose no unsynced writes anyway.
     host.run("sh", "-c", "rm /etc/ssh/ssh_host_*; ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key")
@@ -56,9 +62,9 @@ def create(host: Host, names: Mapping[Host, str]) -> None:
     _finish_boot(host, names)
 
 
-def switch_on(host: Host, names: Mapping[Host, str]) -> None:
+def switch_on(host: Host, names: Mapping[Host, str], system: str) -> None:
     """Power a host on again, and start all its enabled units."""
-    admin.switch_on(host, _build_image())
+    admin.switch_on(host, _build_image(system))
     _finish_boot(host, names)
 
 
@@ -71,19 +77,24 @@ def _finish_boot(host: Host, names: Mapping[Host, str]) -> None:
     host.run("systemctl", "start", "ssh", "systemd-user-sessions", check=True)
 
 
-def authorize(source: Host, user: str, names: Mapping[Host, str]) -> None:
-    """Give a user of `source` a key for the sudo account of the named hosts, as ssh-keygen and ssh-copy-id would."""
-    key = _run_as(source, user, "ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519 && cat ~/.ssh/id_ed25519.pub")
+def authorize(source: Host, user: str, names: Mapping[Host, str], *, trusts: bool = True) -> None:
+    """Give a user of `source` a key for the sudo account of the named hosts, as ssh-keygen and ssh-copy-id would.
+
+    Unless the user `trusts` the hosts' own keys, the known hosts stay as they are.
+    """
+    generate = "test -e ~/.ssh/id_ed25519 || ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519"
+    key = _run_as(source, user, f"{generate} && cat ~/.ssh/id_ed25519.pub")
     for host, name in names.items():
         _run_as(host, ACCOUNT, f"umask 077; mkdir -p ~/.ssh; printf %s '{key}' >>~/.ssh/authorized_keys")
-        host_key = host.read("/etc/ssh/ssh_host_ed25519_key.pub")
-        _run_as(source, user, f"printf %s '{name} {host_key}' >>~/.ssh/known_hosts")
+        if trusts:
+            host_key = host.read("/etc/ssh/ssh_host_ed25519_key.pub")
+            _run_as(source, user, f"printf %s '{name} {host_key}' >>~/.ssh/known_hosts")
 
 
-def install_hashell(host: Host) -> None:
+def install_hashell(host: Host, system: str) -> None:
     """Install hashell from package files in the sudo account's home directory."""
     for package in ("hashell", "hashelld", "hashell-tools"):
-        (file,) = packaged.repository("").glob(f"pool/*/{package}_*.deb")
+        (file,) = packaged.build_for(system).glob(f"pool/*/{package}_*.deb")
         shutil.copy(file, host.place(f"/home/{ACCOUNT}"))
     install(host, *(f"/home/{ACCOUNT}/{file.name}" for file in host.place(f"/home/{ACCOUNT}").glob("*.deb")))
 
@@ -118,28 +129,29 @@ def _run_as(host: Host, user: str, command: str) -> str:
 
 
 @cache
-def _build_image() -> str:
+def _build_image(system: str) -> str:
     """Return the lower directories of a host: the archive and the installed system."""
-    system = debian_images.build("trixie-bare", "trixie", _INSTALLED)
-    layer = HOME / "debian-archive"
-    wanted = (*_OFFERED, *extras._needed_by_packages(), *(f"{package}-" for package in _WITHHELD))
+    release = extras.packages_release(system)
+    image = debian_images.build(f"{release.suite}-bare", release.suite, _INSTALLED)
+    layer = HOME / f"{release.suite}-archive"
+    wanted = (*_OFFERED, *extras._needed_by_packages(system), *_BY_RELEASE[system])
     stamp = layer / _ARCHIVE / "wanted"
     if not stamp.exists() or stamp.read_text() != " ".join(wanted):
         shutil.rmtree(layer, ignore_errors=True)
-        _download(system, wanted, layer / _ARCHIVE)
+        _download(image, release, wanted, layer / _ARCHIVE)
         stamp.write_text(" ".join(wanted))
-    return f"{layer}:{system}"
+    return f"{layer}:{image}"
 
 
-def _download(system: str, packages: tuple[str, ...], archive: Path) -> None:
-    """Build an apt repository of `packages` and of all that apt would install with them on `system`."""
+def _download(image: str, release: Release, packages: tuple[str, ...], archive: Path) -> None:
+    """Build an apt repository of `packages` and of all that apt would install with them on `image`."""
     scratch = HOME / "debian-downloads"
     shutil.rmtree(scratch, ignore_errors=True)
-    words = ["unshare", "-m", "--propagation", "private", "bash", "-c", _DOWNLOAD, "download", system, str(scratch)]
+    words = ["unshare", "-m", "--propagation", "private", "bash", "-c", _DOWNLOAD, "download", image, str(scratch)]
     done = subprocess.run([*words, *packages], capture_output=True, text=True, check=False, timeout=1800)
     if done.returncode:
         raise LabError(f"Debian's packages cannot be downloaded: {done.stderr.strip().splitlines()[-1:]}")
-    repository.build(archive, {extras.packages_release(): sorted((scratch / "upper/downloads").glob("*.deb"))})
-    release = archive / "dists/trixie/Release"  # hashell recognizes its own repository by the origin
-    release.write_text(release.read_text().replace("hashell", "Debian"))
+    repository.build(archive, {release: sorted((scratch / "upper/downloads").glob("*.deb"))})
+    index = archive / f"dists/{release.suite}/Release"  # hashell recognizes its own repository by the origin
+    index.write_text(index.read_text().replace("hashell", "Debian"))
     shutil.rmtree(scratch)

@@ -200,13 +200,13 @@ def rebuild_layer(name: str, packages: tuple[str, ...], lower: str) -> Path:
     return _layer(name, packages, lower=lower)
 
 
-def packages_release() -> contents.Release:
-    """Return the packaging data for the Debian release of the lab's hosts."""
-    return contents.releases(peerlab.REPO)["debian13"]
+def packages_release(system: str = "debian13") -> contents.Release:
+    """Return the packaging data for a Debian release, by default that of the lab's hosts."""
+    return contents.releases(peerlab.REPO)[system]
 
 
-def _needed_by_packages() -> tuple[str, ...]:
-    return (*sorted({package for _, package in packages_release().provided.values()}), *_PACKAGES_BESIDE)
+def _needed_by_packages(system: str = "debian13") -> tuple[str, ...]:
+    return (*sorted({package for _, package in packages_release(system).provided.values()}), *_PACKAGES_BESIDE)
 
 
 @cache

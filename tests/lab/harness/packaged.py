@@ -36,6 +36,16 @@ def repository(version: str, key: str = "") -> Path:
 
 
 @cache
+def build_for(system: str) -> Path:
+    """Return an apt repository from this source tree for a release of packaging/releases.toml."""
+    if system == "debian13":
+        return repository("")
+    shutil.rmtree(target := HOME / f"packages-{system}", ignore_errors=True)
+    _build(system, REPO, target, "--key=")
+    return target / "apt"
+
+
+@cache
 def _build_released_repository(revision: str) -> Path:
     """Build an apt repository from a git revision with that revision's own tools, and return its directory."""
     target = HOME / f"packages-{revision}"

@@ -204,9 +204,9 @@ class _Handler(BaseHTTPRequestHandler):
         self._serve(order)
 
     def _serve(self, order: str) -> None:
-        login = base64.b64decode(self.headers.get("Authorization", "").removeprefix("Basic ") or b"").decode()
+        login = base64.b64decode(self.headers.get("Authorization", "").removeprefix("Basic ") or b"")
         sender = int(str(self.client_address[0]).rpartition(".")[2])
-        status, body = self.owner.answer(self.command, self.path, login, order, sender)
+        status, body = self.owner.answer(self.command, self.path, login.decode(errors="replace"), order, sender)
         text = json.dumps(body).encode() if body else b""
         self.send_response(status)
         self.send_header("Content-Type", "application/json")

@@ -41,6 +41,7 @@ class Layout:
     nodes: int
     has_voter: bool
     address: str
+    system: str = "debian13"
 
 
 WEB = Layout("site-web.crm", nodes=2, has_voter=True, address="192.0.2.100")
@@ -65,11 +66,16 @@ class Site(Cluster):
         super().__init__(layout.nodes, "", has_voter=layout.has_voter)
         self.layout = layout
         self.names = {host: host.name for host in self.hosts} | dict.fromkeys(self._voters, "witness")
-        self.controller_addresses = [f"{NET}.{200 + host.number}" for host in self.hosts]
         self.script = (REPO / "examples" / layout.example).read_text().replace("=192.0.2.20", f"={NET}.20")
         #: The output of all commands so far.
         self.transcript = ""
         self._switching = threading.Lock()
+        self._stack = ExitStack()
+        #: The controllers, by address.
+        self.controllers: dict[str, Controller] = {}
+        self.password = BMC_PASSWORD
+        #: Where the administrator logs in.
+        self.console = self.hosts[0]
 
     @classmethod
     @contextmanager
@@ -78,16 +84,19 @@ class Site(Cluster):
         peerlab.down()
         site = cls(layout)
         site.controller.start()
-        with ExitStack() as stack:
+        with site._stack as stack:
             stack.callback(site.controller.close)
             site._start_controllers(stack)
             site._create_hosts()
             yield site
 
-    def run(self, command: str = RUN) -> Result:
-        """Run a command on node1 at the administrator's terminal."""
+    def run(self, command: str = RUN, *answers: tuple[str, str]) -> Result:
+        """Run a command at the administrator's terminal. `answers` are pairs of a prompt and its answer."""
         began = time.monotonic()
         with self._open_terminal(command) as terminal:
+            for prompt, answer in answers:
+                terminal.expect(prompt, _RUN_TIMEOUT)
+                terminal.line(answer)
             code = terminal.end(_RUN_TIMEOUT)
         print(f"exit code {code} after {time.monotonic() - began:.0f} s", flush=True)
         return Result(code, terminal.screen().replace("\r", ""))
@@ -101,9 +110,9 @@ class Site(Cluster):
         assert result.code != 0 and len(errors) == len(expected), result.output
         assert all(any(re.search(pattern, error) for error in errors) for pattern in expected), errors
 
-    def succeed(self, command: str = RUN) -> str:
+    def succeed(self, command: str = RUN, *answers: tuple[str, str]) -> str:
         """Run a command that must succeed, and return its output."""
-        result = self.run(command)
+        result = self.run(command, *answers)
         assert result.code == 0, result.output
         return result.output
 
@@ -121,23 +130,58 @@ class Site(Cluster):
 
     @contextmanager
     def _open_terminal(self, command: str) -> Iterator[Terminal]:
-        """Log in to node1 with a terminal of 80 columns, and start a command."""
-        login = ("ssh", "-qtt", "-o", "ServerAliveInterval=5", f"{bare.ACCOUNT}@node1", f"stty cols 80; {command}")
+        """Log in with a terminal of 80 columns, and start a command."""
+        account = f"{bare.ACCOUNT}@{self.console.name}"
+        login = ("ssh", "-qtt", "-o", "ServerAliveInterval=5", account, f"stty cols 80; {command}")
         with closing(Terminal([str(PEERLAB), "run", str(WORKSTATION.number), *login], os.environ, HOME)) as terminal:
             try:
                 yield terminal
             finally:
                 output = terminal.screen().replace("\r\n", "\n")
                 self.transcript += output
-                print(f"{time.strftime('%X')} {bare.ACCOUNT}@node1$ {command}\n{output}", flush=True)
+                print(f"{time.strftime('%X')} {account}$ {command}\n{output}", flush=True)
         assert "Traceback" not in output and "internal error" not in output
 
     def write_script(self, text: str) -> None:
-        self.hosts[0].write(f"/home/{bare.ACCOUNT}/{SCRIPT}", text)
+        self.script = text
+        self.console.write(f"/home/{bare.ACCOUNT}/{SCRIPT}", text)
 
-    def _write_password(self, password: str) -> None:
-        self.hosts[0].write(PASSWORD_FILE, f"{password}\n")
-        self.hosts[0].place(PASSWORD_FILE).chmod(0o600)
+    def write_password(self, password: str) -> None:
+        self.console.write(PASSWORD_FILE, f"{password}\n")
+        self.console.place(PASSWORD_FILE).chmod(0o600)
+
+    def add_host(self) -> Host:
+        """Install a further host with a controller, and make its name known. The script does not name it yet."""
+        host = Host(len(self.names) + 1)
+        self.names[host] = host.name
+        for other in list(self.names)[:-1]:
+            other.write("/etc/hosts", f"{other.read('/etc/hosts')}{admin.addresses(host.number)[0]} {host.name}\n")
+        bare.create(host, self.names, self.layout.system)
+        bare.authorize(self.console, bare.ACCOUNT, {host: host.name})
+        self.start_controller(host)
+        self.hosts.append(host)
+        return host
+
+    def name_in_script(self, host: Host) -> None:
+        """Add a host to the script, as its administrator would."""
+        script = self.script.replace(" --install", f" -N {host.name} --install")
+        self.write_script(script.replace('controllers="', f'controllers="{host.name}={NET}.{200 + host.number} '))
+
+    def reinstall(self, host: Host) -> None:
+        """Let a host die, wait until the cluster knows that, and install it anew. It has other SSH keys then."""
+        self.hold_boot(host)
+        began = time.monotonic()
+        host.kill()
+        if host in self.hosts:
+            self.wait_for_fencing(host, began)
+        peerlab.peerlab("down", str(host.number))
+        bare.create(host, self.names, self.layout.system)
+        del self._held[host]
+        if host == self.console:
+            bare.install_hashell(host, self.layout.system)
+            self._equip_console()
+        else:
+            bare.authorize(self.console, bare.ACCOUNT, {host: self.names[host]}, trusts=False)
 
     @contextmanager
     def expect_no_change(self, *ignored: str) -> Iterator[None]:
@@ -198,11 +242,11 @@ class Site(Cluster):
 
     @contextmanager
     def mistype_password(self) -> Iterator[None]:
-        self._write_password(WRONG_PASSWORD)
+        self.write_password(WRONG_PASSWORD)
         try:
             yield
         finally:
-            self._write_password(BMC_PASSWORD)
+            self.write_password(BMC_PASSWORD)
 
     def _read_epoch(self) -> str:
         """Return the version of the CIB's configuration."""
@@ -216,31 +260,39 @@ class Site(Cluster):
                 self._boot(host)
 
     def _boot(self, host: Host) -> None:
-        bare.switch_on(host, self.names)
+        bare.switch_on(host, self.names, self.layout.system)
 
     def _start_controllers(self, stack: ExitStack) -> None:
-        """Start a Redfish controller for each node. They record their requests in the cluster's controller."""
-        add_controller_addresses(*self.controller_addresses)
-        shared = self.controller
-        for host, address in zip(self.hosts, self.controller_addresses):
-            controller = Controller(
-                address, (host.number,), shared.power, shared.folder, 443, BMC_PASSWORD, shared.seen
-            )
-            controller.start()
-            stack.callback(controller.close)
+        for host in self.hosts:
+            self.start_controller(host)
+
+    def start_controller(self, host: Host, offset: int = 200) -> str:
+        """Start a node's Redfish controller, and return its address. It records its requests in the cluster's."""
+        address, shared = f"{NET}.{offset + host.number}", self.controller
+        add_controller_addresses(address)
+        controller = Controller(address, (host.number,), shared.power, shared.folder, 443, self.password, shared.seen)
+        controller.start()
+        self._stack.callback(controller.close)
+        self.controllers[address] = controller
+        return address
 
     def _create_hosts(self) -> None:
         first = self.hosts[0]
-        bare.create(first, self.names)
+        bare.create(first, self.names, self.layout.system)
         with ThreadPoolExecutor() as pool:
-            installation = pool.submit(bare.install_hashell, first)
+            installation = pool.submit(bare.install_hashell, first, self.layout.system)
             for host in list(self.names)[1:]:
-                bare.create(host, self.names)
+                bare.create(host, self.names, self.layout.system)
             peerlab.peerlab("host", str(WORKSTATION.number), extras.workstation_image())
             installation.result()
         WORKSTATION.run("ip", "addr", "add", f"{admin.addresses(WORKSTATION.number)[0]}/24", "dev", "eth0", check=True)
+        self._equip_console()
+
+    def _equip_console(self) -> None:
+        """Give the administrator a login, keys for the other hosts, the script and its files."""
+        first = self.console
         bare.authorize(WORKSTATION, "root", {first: first.name})
         bare.authorize(first, bare.ACCOUNT, {host: name for host, name in self.names.items() if host != first})
         self.write_script(self.script)
         first.write("/root/bmc-ca.pem", make_authority(self.controller.folder).read_text())
-        self._write_password(BMC_PASSWORD)
+        self.write_password(self.password)

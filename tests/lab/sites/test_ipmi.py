@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import pytest
 
 from tests.lab.docs.ipmi import Controllers
-from tests.lab.harness.peerlab import wait_for
+from tests.lab.harness.peerlab import NET, wait_for
 from tests.lab.sites.site import BMC_PASSWORD, WEB, Site
 
 pytestmark = pytest.mark.timeout(1200)
@@ -20,7 +20,9 @@ class IpmiSite(Site):
 
     def _start_controllers(self, stack: ExitStack) -> None:
         self.script = self.script.replace("fencing-redfish", "fencing-ipmi").replace("ca_file=/root/bmc-ca.pem ", "")
-        self._ipmi = Controllers(self.controller_addresses, self.controller.power, BMC_PASSWORD)
+        self._ipmi = Controllers(
+            [f"{NET}.{200 + host.number}" for host in self.hosts], self.controller.power, BMC_PASSWORD
+        )
         stack.callback(self._ipmi.close)
 
 

@@ -52,7 +52,9 @@ def test_several_faults_give_one_report(site: Site) -> None:
 @pytest.mark.smoke
 @pytest.mark.full
 def test_script_builds_a_proven_website(site: Site) -> None:
-    assert "not proved" not in site.succeed()
+    output = " ".join(site.succeed().split())
+    assert "not inspected" not in output
+    assert "Proved: the fencing of node2; a failover from node2" in output and "cluster drill node1" in output
     site.check_proven()
     assert "nginx" in fetch_page()
     site.drill_first_node()

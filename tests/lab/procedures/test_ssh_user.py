@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 from hashell.client.ssh import USERS_FILE
-from hashell.model.fencing_proofs import PROOF_ATTRIBUTE
+from hashell.model.fencing_proofs import PROOF_ATTRIBUTE, UNPROVED
 from tests.lab.harness import admin, extras
 from tests.lab.harness.peerlab import Host
 from tests.lab.harness.website import Website, controllers
@@ -128,7 +128,7 @@ def test_replacement_adopts_the_user_and_loses_the_proof_of_a_drill(site: Websit
     run(TWO, f"{WIPE} /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh", user="root")
     assert "cluster drill node2" in run(TWO, "sudo hashell cluster replace -y -c node1")
     assert TWO.read(str(USERS_FILE)) == ONE.read(str(USERS_FILE))
-    assert PROOF_ATTRIBUTE not in run(ONE, "sudo hashell configure show")
+    assert f"{PROOF_ATTRIBUTE}={UNPROVED}" in run(ONE, "sudo hashell configure show")
 
 
 def test_stopped_and_wiped_cluster_is_restored_with_its_user(site: Website) -> None:

@@ -8,7 +8,7 @@ from hashell.model.hints import commands_in
 from hashell.operations import drill
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from tests.health.embedded_cluster import cluster as cluster
-from tests.operations.test_unblock import cut_power
+from tests.operations.power_loss import cut_power
 from tests.support.hashellcommand import Hashell
 
 

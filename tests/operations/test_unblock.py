@@ -3,28 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from pathlib import Path
 
 import pytest
 
 from hashell.stack.embedded.cluster import EmbeddedCluster
 from tests.health.embedded_cluster import cluster
+from tests.operations.power_loss import cut_power
 from tests.support.hashellcommand import Hashell
 from tests.support.patience import wait_until
 
 __all__ = ["cluster"]  # fixtures
-
-
-def cut_power(hashell: Hashell, cluster: EmbeddedCluster) -> None:
-    for name in cluster.names:
-        asyncio.run(cluster.kill_node(name))
-    asyncio.run(cluster.start_node("node1"))
-    deadline = time.monotonic() + 60
-    while "wait_for_all" not in (status := hashell("status").out):
-        assert time.monotonic() < deadline, status
-        time.sleep(0.2)
-    assert "cluster unblock" in status
 
 
 def test_unblock_starts_resources_on_a_lone_node_only_after_confirmation(

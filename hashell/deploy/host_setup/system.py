@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import sys
 import tarfile
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -116,9 +117,13 @@ def _write_node_unit(host: Host) -> None:
 
 
 def _write_exporter_unit(host: Host) -> None:
-    """Write the exporter's unit to a host where hashell was installed with pip, without enabling it."""
-    program = Path(_program(host)).with_name("hashell")
-    host.write(_UNIT_PATH.with_name(EXPORTER_UNIT), unit_text(str(program), EXPORTER_UNIT).encode())
+    """Write the exporter's unit to a host where hashell was installed with pip, without enabling it.
+
+    A failure must not stop the change of a node's unit. The wizard that enables the exporter reports a missing one.
+    """
+    with suppress(HashellError):
+        program = Path(_program(host)).parent / "hashell"
+        host.write(_UNIT_PATH.with_name(EXPORTER_UNIT), unit_text(str(program), EXPORTER_UNIT).encode())
 
 
 def _exempt_from_needrestart(host: Host) -> None:

@@ -132,7 +132,9 @@ def copy_files(source: Host, paths: Sequence[str], target: Host, *, packing: str
         raise failed(message, "correct that, then repeat the command", reason="cannot-write")
 
 
-def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Sequence[Stage]) -> None:
+def run_stages(
+    progress: ProgressCallback, hosts: Mapping[str, Host], stages: Sequence[Stage], *, may_stop: bool = True
+) -> None:
     """Run the tasks that are not done yet, and report each. Raises HashellError."""
     names = {host.name: name for name, host in hosts.items()}
     interrupted = threading.Event()
@@ -158,7 +160,8 @@ def run_stages(progress: ProgressCallback, hosts: Mapping[str, Host], stages: Se
                 running.result()
         except KeyboardInterrupt:
             interrupted.set()
-            note(progress, "the preparation is incomplete, and its services may be stopped; repeat the command")
+            effect = ", and its services may be stopped" if may_stop else ""
+            note(progress, f"the preparation is incomplete{effect}; repeat the command")
             raise
     map_hosts(hosts.values(), lambda host: replace(host, seconds=_SECONDS).run(_FLUSH))
 

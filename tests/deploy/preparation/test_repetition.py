@@ -145,6 +145,15 @@ def test_standbys_of_paf_are_named_before_commits_wait_for_them(repeat, present,
         assert spell(expected) in stages[0]["node1"][0].script if expected else not stages
 
 
+def test_standby_on_a_remote_node_stays_counted_and_listed(repeat):
+    hosts = list_databases(REPLICA, REPLICA, REPLICA)
+    text = """synchronous_standby_names = 'ANY 1 ("node1", "node2", "node3", "far")'\n"""
+    for host in hosts:
+        host.files = {"/etc/postgresql/17/main/conf.d/cluster-synchronous.conf": text.encode()}
+    remote = "primitive far ocf:pacemaker:remote params server=192.0.2.9"
+    assert not describe(repeat("postgresql-paf", DATABASE | {"copies": "4"}, hosts, more=remote))
+
+
 def test_other_database_is_never_the_source(repeat):
     hosts = list_databases(FOREIGN, "", REPLICA)
     job = repeat("postgresql-ha", DATABASE, hosts, more=RECORD, newcomers=["node2"], erase="node3")

@@ -13,6 +13,7 @@ from hashell.deploy.preparation.base import TOOLS
 from hashell.deploy.preparation.postgresql.instances import DEFAULT_PORT, GUARD_FILE, LABEL, Postgresql
 from hashell.deploy.preparation.site import Facts, Node, find_subnet, list_addresses_beside, problem
 from hashell.deploy.preparation.tasks import Call, Command, File, Stage, Task, copy_files
+from hashell.grammar.editable_cib import Cib
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.election import count_copies
 
@@ -147,7 +148,9 @@ class PostgresqlPaf(Postgresql):
         """Name the present nodes in the lists of standbys. A list that omits a node may do so on purpose."""
         lists = self._read_standby_lists()
         named = {name for found in lists.values() for name in re.findall('"([^"]+)"', found[2])}
-        if not lists or not (self.is_recounted or named - self.site.hosts.keys()):
+        others = named - self.site.hosts.keys()
+        has_remote = self.query is not None and not others.isdisjoint(Cib(self.query.root).node_names())
+        if not lists or has_remote or not (self.is_recounted or others):
             return []
         file = self._build_standby_list(max(int(found[1]) for found in lists.values()))
         return [dict.fromkeys([*lists, *self.targets.hosts], (self._build_update(file),))]

@@ -171,7 +171,7 @@ def _converge(session: Session, job: Job) -> None:
     targets = preparation.targets.hosts
     map_hosts(targets.values(), lambda host: host.write(job.mark, b""))
     updates = [] if site.newcomers else preparation.list_updates()
-    run_stages(session.tell, site.hosts, [*preparation.plan(), *updates])
+    run_stages(session.tell, site.hosts, [*preparation.plan(), *updates], may_stop=False)
     map_hosts(targets.values(), lambda host: host.remove(job.mark))
     if site.is_joining_here:
         return
@@ -235,7 +235,7 @@ def _wait_for_service(session: Session, job: Job) -> ExitCode:
         if isinstance(preparation, PostgresqlHa):
             _wait_for_election(session, preparation, session.board().places(preparation.server))
         if job.is_configured and (endings := preparation.list_endings()):
-            run_stages(session.tell, preparation.site.hosts, endings)
+            run_stages(session.tell, preparation.site.hosts, endings, may_stop=False)
         if preparation.has_replicas:
             session.tell(*_wait_until_healthy(session, preparation))
         board = session.board()

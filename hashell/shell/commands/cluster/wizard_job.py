@@ -119,7 +119,8 @@ class Job:
             self.findings = list(preparation.check_distribution()) or preparation.list_problems()
         for clone in query.root.iterfind(f".//clone[@id='{preparation.values['id']}']") if has_count else ():
             count = integer(query.meta(clone).get("clone-max", ""))
-            wanted = min(max(count, len(site.hosts.keys() - barred)), len(site.nodes))
+            remote = {*Cib(query.root).node_names()} - {*site.hosts, *barred}  # a lower count would stop theirs
+            wanted = min(max(count, len(site.hosts.keys() - barred)), len(site.nodes) + len(remote))
             wanted = int(preparation.values["copies"]) if is_count_given else wanted
             if count and count != wanted:
                 self.counts.append(Setting(clone.get("id", ""), "clone-max", str(wanted), "meta_attributes"))

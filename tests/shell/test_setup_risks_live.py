@@ -44,7 +44,8 @@ def test_wizard_prepares_no_host_until_the_risk_is_accepted(
     hashell: Hashell, hosts: list[Host], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     text = "primitive one stonith:fence_embedded params plug=node1"
-    monkeypatch.setattr(preparation, "_check", lambda *_: Mock(text=text, command=[], is_configured=False))
+    job = Mock(text=text, command=[], is_configured=False, finished=[])
+    monkeypatch.setattr(preparation, "_check", lambda *_: job)
     monkeypatch.setattr(preparation, "run_stages", stages := Mock(side_effect=HashellError()))
     words = ("-F", "-y", "script", "run", "nginx", "prepare=yes", "ip=192.0.2.1")
     refused = hashell(*words)

@@ -177,6 +177,8 @@ class Site(Cluster):
         peerlab.peerlab("down", str(host.number))
         bare.create(host, self.names, self.layout.system)
         del self._held[host]
+        for other in (WORKSTATION, *self.names):  # the MAC address is new, and a real installation outlasts the caches
+            other.run("ip", "neigh", "flush", "to", admin.addresses(host.number)[0], check=True)
         if host == self.console:
             bare.install_hashell(host, self.layout.system)
             self._equip_console()

@@ -114,7 +114,7 @@ def find_commit_risks(
     """
     risks = [*find_configuration_risks(before, after, agents), *find_address_risks(before, after, source)]
     risks += _find_stale_starts(before, after, source)
-    risks += find_timing_risks(before, after, source)
+    risks += find_timing_risks(before, after, source, with_hosts=with_hosts)
     try:
         risks += find_maintenance_risks(before, after)
         risks += _find_deletion_effects(before, after)

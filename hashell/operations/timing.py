@@ -30,13 +30,18 @@ if TYPE_CHECKING:
 Projection = Callable[[NodeTiming], NodeTiming]
 
 
-def find_timing_risks(before: _Element, after: _Element, source: Source | None) -> Iterator[Risk]:
-    """Yield the risks of the timeouts that a commit sets. Nothing is read if it sets none, as a disk can be slow."""
+def find_timing_risks(
+    before: _Element, after: _Element, source: Source | None, *, with_hosts: bool = True
+) -> Iterator[Risk]:
+    """Yield the risks of the timeouts that a commit sets. Nothing is read if it sets none, as a disk can be slow.
+
+    The write timeouts in the services' own files count only `with_hosts`.
+    """
     if not isinstance(source, LiveSource):
         return
     old, new = CibQuery(before), CibQuery(after)
     if _summarize(new) not in (None, _summarize(old)):
-        yield from compare_timing(source, old, new)
+        yield from compare_timing(source, old, new, with_hosts=with_hosts)
     if uses_dlm(new) and not uses_dlm(old):
         from hashell.client.timing_report import check_dlm_token
 
@@ -53,7 +58,13 @@ def _summarize(query: CibQuery) -> object:
 
 
 def compare_timing(
-    source: LiveSource, old: CibQuery, new: CibQuery, former: Projection | None = None, later: Projection | None = None
+    source: LiveSource,
+    old: CibQuery,
+    new: CibQuery,
+    former: Projection | None = None,
+    later: Projection | None = None,
+    *,
+    with_hosts: bool = True,
 ) -> list[Risk]:
     """Return a hazard for each unsafe timeout that is new, and a warning for each other or unchecked one.
 
@@ -62,10 +73,10 @@ def compare_timing(
     if _summarize(new) is None:
         return []
     with closing(Connection(place=lambda: source)) as connection:
-        found = list(_assess(connection, source.settings, new, later))
+        found = list(_assess(connection, source.settings, new, later, with_hosts))
         subjects = set(map(_read_subject, found)) - {""}
         if subjects:
-            subjects -= set(map(_read_subject, _assess(connection, source.settings, old, former)))
+            subjects -= set(map(_read_subject, _assess(connection, source.settings, old, former, with_hosts)))
     if read_fencing_duration(old) is None:  # Fencing can only help a primary that has had none.
         subjects -= {each.key for each in find_primaries(old, with_stopped=True)}
     return [
@@ -77,7 +88,7 @@ def compare_timing(
 
 
 def _assess(
-    connection: Connection, node: NodeSettings, query: CibQuery, project: Projection | None
+    connection: Connection, node: NodeSettings, query: CibQuery, project: Projection | None, with_hosts: bool
 ) -> Iterator[Diagnostic]:
     from hashell.client.timing_report import read_timing
     from hashell.workloads.checks import check_local_primaries
@@ -87,7 +98,7 @@ def _assess(
     timing = project(timing) if project else timing
     yield from find_hazards(settings, timing)
     yield from () if node.embedded else check_watchdog(settings, timing)
-    yield from check_local_primaries(node, query, timing)
+    yield from check_local_primaries(node, query, timing) if with_hosts else ()
     if unreadable:
         problem = f"the timeouts were not fully checked: cannot read {', '.join(unreadable)}"
         yield UnsafeTiming(problem=problem, advice="run `cluster health` as root")

@@ -60,11 +60,12 @@ class Cluster:
     def check(self):
         return {check.state for check in check_timeouts(self.context)}
 
-    def commit(self, configuration):
+    def commit(self, configuration, **options):
         """Load a configuration, and return the hazard of each risk of its commit, or None for a mere warning."""
         base = self.context.cib
         self.load(configuration)
-        return [risk.hazard for risk in find_timing_risks(base, self.context.cib, LiveSource(self.context.settings))]
+        risks = find_timing_risks(base, self.context.cib, LiveSource(self.context.settings), **options)
+        return [risk.hazard for risk in risks]
 
     def reload(self, token=3650):
         """Return the same for the reload of a two-node corosync.conf with this token timeout."""
@@ -122,6 +123,13 @@ def test_own_drbd_handler_is_safe_with_any_token_if_writes_wait_for_it(cluster, 
     cluster.set_ring(30000, "device")
     cluster.install("drbdadm", RECIPE_FILE.replace(old, new))
     assert cluster.check() == {state}
+
+
+@pytest.mark.parametrize(("with_hosts", "hazards"), [(True, [None]), (False, [])])
+def test_missing_program_is_no_warning_before_a_wizard_has_prepared_the_hosts(cluster, with_hosts, hazards):
+    cluster.load("")
+    cluster.install("drbdadm", "", status=127)
+    assert cluster.commit(DRBD, with_hosts=with_hosts) == hazards
 
 
 @pytest.mark.parametrize("resource", [DRBD, PGSQL, MARIADB])

@@ -90,6 +90,7 @@ class BarePair(Pair):
         self.wait_for(f"hashell status | grep -qi 'offline:.*{node}'", find_peer(node))
         self.lab.call("down", NODES[node])
         self._dead.clear()
+        self._victims.discard(node)  # its links are gone too
         self.power_on(node)
         self.customize(node)
         self.run(_ADD_ACCOUNT, node)

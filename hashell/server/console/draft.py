@@ -30,6 +30,8 @@ from hashell.grammar.syntax_tree import PROPERTY_LIKE, iter_own_elements
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.exit_codes import ExitCode
+from hashell.model.hints import Advice
+from hashell.model.secrets import PLACEHOLDER
 from hashell.operations.errors import with_exit_code
 from hashell.server.request_bodies import FormEdit
 
@@ -145,6 +147,12 @@ class Draft:
         values = {} if isinstance(form, Sentence) else dict(edit.values)
         if unknown := sorted(values.keys() - {field.key for field in _list_fields(form)}):
             raise failed(f"{form.title} has no field {unknown[0]}", "open the form again", reason="invalid-value")
+        for field in _list_fields(form):
+            # The new value would be stored in the CIB, where its readers can see it.
+            if form.values.get(field.key) == PLACEHOLDER and values.get(field.key, "") not in ("", PLACEHOLDER):
+                message = f"{field.name} is stored as a secret on the nodes, which a form cannot change"
+                advice = Advice("to change it, run `resource secret {} set {}`", form.subject, field.name)
+                raise failed(message, advice, reason="invalid-value")
         statements = self._config.parser.parse_text(form.statement(values)).check()
         apply_statements(self._config, statements, Mode.EDIT if form.subject else Mode.CREATE)
 

@@ -128,3 +128,9 @@ def test_errors_name_fields_by_their_labels(cluster):
     form = describe(cluster, FormEdit((("points", "lots"),), kind="colocation"))
     labels = tuple(f"{field['label']} " for section in form["sections"] for field in section["fields"])
     assert [error.text.startswith(labels) for error in form["errors"]] == [True] * 3
+
+
+def test_a_form_never_moves_a_stored_secret_into_the_cib(cluster):
+    cluster.apply("primitive vault ocf:pacemaker:Dummy params passwd=lrm://")
+    assert len(describe(cluster, FormEdit((("passwd", "plain"),), subject="vault"))["errors"]) == 1
+    assert "lrm://" in apply(cluster, stage(cluster, [], {"fake": "1"}, subject="vault"))["vault"]

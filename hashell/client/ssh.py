@@ -148,6 +148,8 @@ class Login:
         if "IDENTIFICATION HAS CHANGED" in error:
             files = f"as root and as {self.user}" if self.needs_sudo else "here"
             return f"its host key has changed; if you expect that, run `ssh-keygen -R {self.host}` {files}, and {check}"
+        if "Could not resolve hostname" in error:
+            return f"check the spelling of {self.host}, or add it to DNS or /etc/hosts"
         if "Host key verification failed" in error:
             return f"verify and accept its host key: {self.format_command()}"
         if "Permission denied (" in error or error.strip().endswith("Permission denied"):

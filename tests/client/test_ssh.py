@@ -90,6 +90,7 @@ def test_only_an_administrator_vouches_for_host_keys(
         ("REMOTE HOST IDENTIFICATION HAS CHANGED!\nHost key verification failed.", "ssh-keygen -R n"),
         ("sudo: a password is required", "admin ALL=(root) NOPASSWD: ALL"),
         ("Connection closed by 192.0.2.1 port 22", "after failed logins"),
+        ("ssh: Could not resolve hostname n: Name or service not known", "/etc/hosts"),
         ("Connection refused", "ssh admin@n sudo -n true"),
     ],
 )

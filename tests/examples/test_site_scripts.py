@@ -143,6 +143,13 @@ def test_forgotten_preparation_gives_a_warning(run_first_line, option, warns):
     assert ("site.crm:3:1: warning" in output) == warns
 
 
+@pytest.mark.parametrize(("options", "reboots"), [("", True), ("--unproved", True), ("--standby", False)])
+def test_dry_run_announces_the_reboots_of_a_drill(run_first_line, tmp_path, capsys, options, reboots):
+    (tmp_path / "site.crm").write_text(f"cluster init -y\nscript run {NGINX}\ncluster drill -y {options}\n")
+    assert main(["--dry-run", "-f", str(tmp_path / "site.crm")]) == 0
+    assert ("reboots" in capsys.readouterr().out) == reboots
+
+
 def test_parameter_that_needs_preparation_stops_the_script_before_its_first_line(run_first_line):
     output = run_first_line(FENCING, NGINX)
     assert "site.crm:2:1: error" in output and "stonith-enabled=true" not in output

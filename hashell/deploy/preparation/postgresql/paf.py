@@ -200,7 +200,7 @@ class PostgresqlPaf(Postgresql):
         server = f"{self._bindir}/postgres"
         shared, own = self._list_settings(name)
         # The user may have edited the shared file, and release 1.5 kept the node's name in it.
-        unname = Command(f"keep the name of {self.primary} out", f"sed -i '/^primary_conninfo/d' {shared.path}")
+        unname = Command("remove the copied primary_conninfo", f"sed -i '/^primary_conninfo/d' {shared.path}")
         return [
             self._build_stop(),
             self._build_configuration_copy(),

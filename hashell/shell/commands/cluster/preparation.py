@@ -102,7 +102,7 @@ def run_with_preparation(session: Session, wizard: Wizard, given: Mapping[str, s
 
 def describe_job(job: Job) -> list[str]:
     """Return the lines of a job's dry run."""
-    return job.describe() or [f"{job.name} is configured already, and no node lacks it"]
+    return job.describe() or [f"{job.name} is in place on every node"]
 
 
 def _check(session: Session, wizard: Wizard, given: Mapping[str, str]) -> Job:

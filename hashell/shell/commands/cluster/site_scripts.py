@@ -105,7 +105,7 @@ class Preflight:
         elif _prepares(call):
             yield from self._check_wizard(call)
         else:
-            yield "not simulated"
+            yield _describe_unsimulated(call)
             self._warn_if_unprepared(call)
             if call.level in ("configure", "script"):
                 self._may_fence = True
@@ -151,7 +151,7 @@ class Preflight:
         if growth.newcomers:
             self._site, self._query = read_growing_site(growth)
             self._obstacle = ""
-            yield "the wizards below prepare these hosts before they join"
+            yield "each host joins after the wizards below have prepared it; a node skips the steps that it has done"
             return
         self._obstacle = "the cluster is stopped"
         with suppress(HashellError):
@@ -160,6 +160,7 @@ class Preflight:
 
     def _check_wizard(self, call: Call) -> Iterator[str]:
         request = parse_request(call.arguments)
+        yield f"wizard {request.wizard.name}"
         if call.name == "script run" and not request.is_dry_run:
             self.wizards.append(call.arguments)
         had_fencing, self._may_fence = self._may_fence, True  # a fencing wizard's own problems are reported once
@@ -178,6 +179,18 @@ class Preflight:
         if not self._problems:
             self._session.warn_once(*job.warnings)
             yield from describe_job(job)
+
+
+def _describe_unsimulated(call: Call) -> str:
+    """Return the preview of a command that cannot be checked in advance, with the harm that it can do."""
+    words, warning = call.arguments, call.command.warning
+    if call.name == "cluster drill" and isinstance(words, Arguments):
+        nodes = " ".join(words) or ("each node" if words.has("--standby") else "each other node")
+        if words.has("--standby"):
+            warning = f"This moves the services of {nodes}."
+        elif words.has("--unproved"):
+            warning = f"This reboots {nodes} whose fencing is unproved, such as a new one, and moves its services."
+    return f"not simulated. {warning}" if warning else "not simulated"
 
 
 def _as_error(warning: Diagnostic) -> Diagnostic:

@@ -206,7 +206,8 @@ def packages_release(system: str = "debian13") -> contents.Release:
 
 
 def _needed_by_packages(system: str = "debian13") -> tuple[str, ...]:
-    return (*sorted({package for _, package in packages_release(system).provided.values()}), *_PACKAGES_BESIDE)
+    beside = [name.removesuffix("t64") if system == "debian12" else name for name in _PACKAGES_BESIDE]
+    return (*sorted({package for _, package in packages_release(system).provided.values()}), *beside)
 
 
 @cache

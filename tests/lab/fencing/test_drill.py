@@ -104,7 +104,8 @@ def test_read_only_fence_account_stops_the_drill(site: Website) -> None:
 def test_swapped_plugs_stop_the_drill(site: Website) -> None:
     proofs = read_proofs()
     for device, plug in ((2, 3), (3, 2)):
-        run(NODE1, "-F", "-w", "resource", "param", f"power-node{device}", "set", "ip", CONTROLLER.format(plug))
+        words = ("resource", "param", f"power-node{device}", "set", "ip", CONTROLLER.format(plug))
+        run(NODE1, "--accept-risk=same-fence-target", "-F", "-w", *words)  # halfway, both have one address
     wait_for("health to pass", lambda: NODE1.run("hashell", "cluster", "health", timeout=120).returncode == 0, 120)
     code, output = drill("node3")
     assert code == 1 and re.search("node3 kept running and node2 (rebooted|stopped answering)", output)

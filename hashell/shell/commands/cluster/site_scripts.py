@@ -185,11 +185,10 @@ def _describe_unsimulated(call: Call) -> str:
     """Return the preview of a command that cannot be checked in advance, with the harm that it can do."""
     words, warning = call.arguments, call.command.warning
     if call.name == "cluster drill" and isinstance(words, Arguments):
-        nodes = " ".join(words) or ("each node" if words.has("--standby") else "each other node")
         if words.has("--standby"):
-            warning = f"This moves the services of {nodes}."
+            warning = "This moves services."
         elif words.has("--unproved"):
-            warning = f"This reboots {nodes} whose fencing is unproved, such as a new one, and moves its services."
+            warning = "This moves services, and reboots other nodes whose fencing is unproved, such as a new one."
     return f"not simulated. {warning}" if warning else "not simulated"
 
 
